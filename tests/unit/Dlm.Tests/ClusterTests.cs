@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Dlm.Tests;
 
-/// <summary>Histories of whole nodes in which one lock had two holders, or none for ever.</summary>
+/// <summary>Multi-node regression scenarios in which a lock once had two holders at the same time, or was never granted again.</summary>
 public sealed class ClusterTests
 {
     [Theory]
@@ -28,7 +28,7 @@ public sealed class ClusterTests
         Assert.Equal(rules > 0 ? [4, 5, 6, 7] : [4], n1.Eras);
     }
 
-    /// <summary>Its partner may hold something for as long as it is away; what was given back here is known to be free.</summary>
+    /// <summary>The absent peer may hold locks for as long as the partition lasts, but a lock that was released on this node is known to be free.</summary>
     [Fact]
     public void A_node_alone_hands_its_locks_on_also_after_an_era_has_used_up_its_steps()
     {
@@ -53,8 +53,7 @@ public sealed class ClusterTests
     }
 
     /// <summary>
-    /// Node 1 is cut off for less than its lease. Its program gives the lock back meanwhile, or as soon as node 1 has come back, and the table is on its way there when node 2 is killed and node 3 cut off: what the program said
-    /// was ordered, and the lock may have a new holder, at node 3. Node 1 and the new node 2 know nothing of that.
+    /// Node 1 is partitioned for less than its lease. Its client releases the lock during the partition or right after node 1 rejoins. While the table snapshot is being sent to node 1, node 2 is killed and node 3 is partitioned. If the release was already ordered, the lock may have a new holder on node 3. Neither node 1 nor the restarted node 2 knows this.
     /// </summary>
     [Theory]
     [InlineData(0, false)]
@@ -70,7 +69,7 @@ public sealed class ClusterTests
         n1.Ask(first);
         cluster.Order();
         n3.Ask(waiting);
-        for (var request = 2UL; request < 50; request++) n3.Ask(waiting, $"item {request}", request);   // a table of many pieces
+        for (var request = 2UL; request < 50; request++) n3.Ask(waiting, $"item {request}", request);   // makes the snapshot span many chunks
         cluster.Order();
         cluster.At(8);
         cluster.Confirm(n1, n2, n3);
@@ -108,7 +107,7 @@ public sealed class ClusterTests
     }
 
     /// <summary>
-    /// Node 3 gives its lock back, or keeps less of it, and node 2 gets it. Node 4, which knows that, is started anew and goes on with nodes 1 and 5, which do not. Node 3 joins them while its lease and that of node 2 last.
+    /// Node 3 releases or downgrades its lock, and node 2 acquires it. Node 4, which knows this, restarts and forms a view with nodes 1 and 5, which do not. Node 3 joins them while its own lease and that of node 2 are still valid.
     /// </summary>
     [Theory]
     [InlineData(LockMode.ProtectedWrite, null, LockMode.Exclusive, false)]
@@ -146,7 +145,7 @@ public sealed class ClusterTests
         if (breaksUp)
         {
             while (!n3.Tables.IsPrimary) cluster.OrderOne();
-            cluster.Lose();   // node 3 has the older table by now, and has not said yet what is wrong with it
+            cluster.Lose();   // node 3 has adopted the stale table, and its corrections are not ordered yet
             cluster.Install(20, true, n1, n3, n4, n5);
         }
 
@@ -157,7 +156,7 @@ public sealed class ClusterTests
         cluster.At(18);
         cluster.Confirm(n1, n3, n4, n5);
         cluster.Tick(n1, n3, n4, n5);
-        Assert.Equal(keeps is null, n1.Heard.Exists(static news => news.Kind == LockEventKind.Granted));   // else node 3 has it until its program's time is over
+        Assert.Equal(keeps is null, n1.Heard.Exists(static news => news.Kind == LockEventKind.Granted));   // after a downgrade, node 3 holds the lock until its client's lease expires
     }
 
     [Fact]
@@ -173,7 +172,7 @@ public sealed class ClusterTests
             cluster.Order();
         }
 
-        Ask(n1, one, 2, "b", firstOfWork: 1);   // a view has swallowed the question for its first lock
+        Ask(n1, one, 2, "b", firstOfWork: 1);   // the request for this work unit's first lock was lost in a view change
         Ask(n2, other, 1, "a", firstOfWork: 0);
         Ask(n2, other, 2, "b", firstOfWork: 1);
         Ask(n1, one, 1, "a", firstOfWork: 0);
@@ -186,7 +185,7 @@ public sealed class ClusterTests
         Assert.Single(n1.Heard.Concat(n2.Heard), static news => news.Kind == LockEventKind.Deadlock);
     }
 
-    /// <summary>Node 3 runs the first version, and was away for a moment in which newer rules began. It takes each token for a new lease.</summary>
+    /// <summary>Node 3 runs the first release and was briefly absent while the protocol version was raised. It treats every token as a lease renewal.</summary>
     [Fact]
     public void What_a_member_has_that_cannot_learn_of_newer_rules_goes_to_nobody_until_it_has_left()
     {
@@ -215,7 +214,7 @@ public sealed class ClusterTests
         Assert.True(IsGrantedIn(16, 106));
     }
 
-    /// <summary>Two of three nodes are started anew at once, and go on without the third one for a moment: they know of no lock, and give none away.</summary>
+    /// <summary>Two of three nodes restart together and briefly form a view without the third. They know of no locks and must not grant any.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -239,7 +238,7 @@ public sealed class ClusterTests
         if (breaksUp)
         {
             while (cluster.HasReports) cluster.OrderOne();
-            cluster.Lose();   // the table on its way to the two others
+            cluster.Lose();   // drops the snapshot that is in flight to the two restarted nodes
             cluster.Install(16, true, n1, n3);
             cluster.Order();
             cluster.Install(20, true, n1, n2, n3);
@@ -247,7 +246,7 @@ public sealed class ClusterTests
 
         cluster.Order();
         cluster.Confirm(n1, n2, n3);
-        cluster.Order();   // n1 asks again as soon as it may have something
+        cluster.Order();   // n1 repeats its request as soon as it is allowed to hold locks
         Assert.Equal([LockEventKind.Granted, LockEventKind.Wanted], n2.Heard.Select(static news => news.Kind));
         Assert.Empty(n1.Heard);
 

@@ -4,7 +4,7 @@ using Membership.Replication;
 
 namespace Membership.Dlm.Tests;
 
-/// <summary>A table that came to its node as a copy goes on deciding as the one that it is a copy of.</summary>
+/// <summary>Tests that a lock table restored from a snapshot makes the same decisions as the original table.</summary>
 public sealed class CopyTests
 {
     [Theory]
@@ -15,7 +15,7 @@ public sealed class CopyTests
     public void Whoever_joined_decides_as_those_who_were_there_before(int seed, uint rules)
     {
         var (world, random, first, joined) = (new DrawnWorld(seed), new Random(seed), new DrawnWorld.Table(), new DrawnWorld.Table());
-        first.Locks = new LockTable { ProtocolVersion = rules, LocksPerStepMax = 3, NamesPerSweep = 1 };   // so that much is left to later steps, by rules from 1 on
+        first.Locks = new LockTable { ProtocolVersion = rules, LocksPerStepMax = 3, NamesPerSweep = 1 };   // small limits defer much of the work to sweeps from protocol version 1 on
         var (onItsWay, sweeps, copies) = (new LockTable(), 0, 0);
         List<Action<DrawnWorld.ITable>> postponed = [];
         List<Decision> expected = [];
@@ -34,11 +34,11 @@ public sealed class CopyTests
             happens(first);
             expected.AddRange(Decisions(first.Locks));
             postponed.Add(happens);
-            if (isBehind && !Move(first.Locks, onItsWay, random.Next(1, 300))) continue;   // the table goes on changing while it is on its way
+            if (isBehind && !Move(first.Locks, onItsWay, random.Next(1, 300))) continue;   // the table keeps changing while the snapshot is transferred
             if (isBehind) (isBehind, joined.Locks, copies) = (false, onItsWay, copies + 1);
             foreach (var each in postponed) each(joined);
             var told = Decisions(joined.Locks);
-            Assert.True(expected.SequenceEqual(told), $"after {count} events, {world.Last}: {string.Join("; ", told)} and not {string.Join("; ", expected)}");
+            Assert.True(expected.SequenceEqual(told), $"after {count} events, {world.Last}: {string.Join("; ", told)} instead of {string.Join("; ", expected)}");
             postponed.Clear();
             expected.Clear();
             if (count % 20 > 0) continue;
@@ -51,7 +51,7 @@ public sealed class CopyTests
         Assert.Equal(rules > 0, sweeps > 0);
     }
 
-    /// <summary>Its work waits for two names when others begin to wait for it. By refusing one of them both circles end; those who joined know the names in another order than those who asked.</summary>
+    /// <summary>A work unit is waiting for two locks when others start to wait for it. Refusing one of its requests breaks both cycles. A joining node learns the locks in a different order than they were requested, and must still choose the same victim.</summary>
     [Fact]
     public void Whoever_joined_refuses_the_same_one_of_several_that_wait_for_each_other()
     {
@@ -81,7 +81,7 @@ public sealed class CopyTests
         Assert.Equal(table.Digest, joined.Digest);
     }
 
-    /// <summary>All but what is said once more to those who have a lock, and the words.</summary>
+    /// <summary>Removes and returns the table's events, without deadlock descriptions and without the Wanted notifications, which may be repeated to holders.</summary>
     private static List<Decision> Decisions(LockTable table)
     {
         var decisions = table.Events.Where(static news => news.Kind != LockEventKind.Wanted)
@@ -101,7 +101,7 @@ public sealed class CopyTests
         table.BeginSnapshot();
         while (!Move(table, copy, 100))
         {
-            // Nothing happens meanwhile.
+            // The table does not change during this transfer.
         }
 
         return copy;
@@ -109,7 +109,7 @@ public sealed class CopyTests
 
     private static LockTable NewLike(LockTable table) => new() { ProtocolVersion = table.ProtocolVersion, LocksPerStepMax = table.LocksPerStepMax, NamesPerSweep = table.NamesPerSweep };
 
-    /// <summary>The next piece. True: it was the last one.</summary>
+    /// <summary>Transfers the next snapshot chunk. Returns true if it was the last one.</summary>
     private static bool Move(LockTable table, LockTable copy, int bytes)
     {
         var writer = new StateWriter();

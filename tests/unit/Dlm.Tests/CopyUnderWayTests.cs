@@ -4,7 +4,7 @@ using Membership.Replication;
 
 namespace Membership.Dlm.Tests;
 
-/// <summary>A copy is that of the place where it began, whatever changes the table while it is written.</summary>
+/// <summary>Tests that a snapshot holds the state at the log position where it began, even if the table changes while the snapshot is written.</summary>
 public sealed class CopyUnderWayTests
 {
     private static readonly SessionId Here = new(new NodeId(1), 10, 1);

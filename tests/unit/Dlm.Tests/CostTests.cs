@@ -3,7 +3,7 @@ using Membership.Replication;
 
 namespace Membership.Dlm.Tests;
 
-/// <summary>What one operation costs all nodes, where programs contend: counted, and not timed.</summary>
+/// <summary>Tests the work that one operation causes on every node when clients contend for locks. The work is counted in steps, not timed.</summary>
 public sealed class CostTests
 {
     private static readonly NodeId Node = new(1);
@@ -22,7 +22,7 @@ public sealed class CostTests
         {
             if (isWaitedFor)
             {
-                // Somebody waits for the same work already: it could be in a circle.
+                // Another client is already waiting for this work unit, so the unit could be part of a deadlock.
                 Apply(new LockOperation.Acquire(program, 1, $"own {program}", LockMode.Exclusive, Waits: true));
                 Apply(new LockOperation.Acquire(100 + program, 1, $"own {program}", LockMode.Exclusive, Waits: true));
             }
@@ -51,7 +51,7 @@ public sealed class CostTests
         Assert.InRange(steps, 0, 10 * LockOperation.BatchLocksMax);
     }
 
-    /// <summary>Its own work has what another one waits for that has all of these names: each question would close a circle.</summary>
+    /// <summary>The requesting work unit holds a lock that the holder of all the requested locks is waiting for, so every request would cause a deadlock.</summary>
     [Fact]
     public void Who_is_refused_a_thousand_names_looks_at_each_place_a_few_times()
     {
@@ -80,7 +80,7 @@ public sealed class CostTests
         _table.Events.Clear();
         Assert.InRange(Apply(new LockOperation.Close(1)), 0, 10);
         Assert.True(_table.IsSweeping);
-        Assert.Empty(_table.Events);   // what is left counts as held
+        Assert.Empty(_table.Events);   // locks that are not swept yet still count as held
         for (var operations = 0; _table.IsSweeping; operations++)
         {
             Assert.InRange(operations, 0, 2 * count / _table.NamesPerSweep);

@@ -3,7 +3,7 @@ using Membership.Replication;
 
 namespace Membership.Dlm.Tests;
 
-/// <summary>What may happen to the locks of a few programs on three nodes, drawn: they contend for few names, one by one and for many in one step, convert, end, go to another node, and nodes are lost and come back.</summary>
+/// <summary>Generates random lock table inputs for a few clients on three nodes. The clients contend for a few locks, singly and in batches, convert locks, close their sessions and migrate to other nodes. Nodes fail and rejoin.</summary>
 internal sealed class DrawnWorld(int seed)
 {
     private const int SessionsOfNode = 3;
@@ -13,7 +13,7 @@ internal sealed class DrawnWorld(int seed)
     private ulong _request, _era, _step;
     private bool _isClear;
 
-    /// <summary>Something that happens to each table alike.</summary>
+    /// <summary>A lock table that accepts generated inputs, so that several implementations can be given the same sequence.</summary>
     internal interface ITable
     {
         void BeginView(LogPosition place, IEnumerable<KeyValuePair<NodeId, ulong>> members, IReadOnlySet<SessionId> sessions, IReadOnlySet<SessionId> interrupted, bool isClear);
@@ -25,10 +25,10 @@ internal sealed class DrawnWorld(int seed)
         void Apply(LogPosition place, NodeId sender, LockOperation operation);
     }
 
-    /// <summary>Whom each operation is from, and what it says; of a failure the last of them tells why.</summary>
+    /// <summary>Describes the most recently generated operation and its sender, for failure messages.</summary>
     public string Last { get; private set; } = "";
 
-    /// <summary>The table of today.</summary>
+    /// <summary>Adapts the current lock table implementation to <see cref="ITable"/>.</summary>
     internal sealed class Table : ITable
     {
         public LockTable Locks { get; set; } = new();
@@ -44,10 +44,10 @@ internal sealed class DrawnWorld(int seed)
 
     private LogPosition Next => new(_era, ++_step);
 
-    /// <summary>The next event is the beginning of a view: members that join have copies of the table as it is now.</summary>
+    /// <summary>Whether the next input starts a view. Joining members receive a snapshot of the table as it is before that input.</summary>
     public bool IsViewNext { get; private set; } = true;
 
-    /// <summary>The next event.</summary>
+    /// <summary>Generates the next input, as an action that applies it to a table.</summary>
     public Action<ITable> Draw()
     {
         var isView = IsViewNext;
@@ -116,7 +116,7 @@ internal sealed class DrawnWorld(int seed)
         return new LockOperation.AcquireBatch(session, [.. Enumerable.Range(0, _random.Next(1, 9)).Select(index => DrawOne(session, asked, besides > 0 || index == 0 ? besides : first))]);
     }
 
-    /// <summary>Another lock that somebody has or wants for the same work; now and then one that itself belongs to other work, or does not exist yet.</summary>
+    /// <summary>Picks the first request of the work unit that a new request joins, or 0 to start a new unit. Occasionally picks a request that itself belongs to another unit or does not exist yet.</summary>
     private ulong DrawBesides(List<(ulong Request, ulong FirstOfWork)> asked)
     {
         if (asked.Count == 0 || _random.Next(3) == 0) return 0;

@@ -5,8 +5,7 @@ using Membership.Replication;
 namespace Membership.Dlm.Tests;
 
 /// <summary>
-/// The table against the one of the first daemons that had locks (folder Earlier), which run in one cluster with later ones while that is upgraded: the same locks, refusals and sentences, and the same bytes.
-/// Its search for circles starts from nothing for each waiting, and is the plain reading of what <see cref="DeadlockDetector"/> finds.
+/// Compares the lock table with a frozen copy from the first release that had locks (folder Earlier). Both run in one cluster during a rolling upgrade, so they must produce the same grants, refusals, deadlock cycles and snapshot bytes. The frozen table searches for a deadlock from scratch for each waiter, so it also serves as a simple reference for <see cref="DeadlockDetector"/>.
 /// </summary>
 public sealed class EarlierTests
 {
@@ -23,7 +22,7 @@ public sealed class EarlierTests
             happens(now);
             happens(earlier);
             circles += now.Locks.Events.Count(static news => news.DeadlockDescription is not null);
-            Assert.True(Told(earlier.Table.News).SequenceEqual(Told(now.Locks.Events)), $"after {count} events, {world.Last}: {string.Join("; ", now.Locks.Events)} and not {string.Join("; ", earlier.Table.News)}");
+            Assert.True(Told([.. earlier.Table.News.Select(WithCurrentWording)]).SequenceEqual(Told(now.Locks.Events)), $"after {count} events, {world.Last}: {string.Join("; ", now.Locks.Events)} instead of {string.Join("; ", earlier.Table.News)}");
             now.Locks.Events.Clear();
             earlier.Table.News.Clear();
             if (count % 1000 > 0) continue;
@@ -38,13 +37,21 @@ public sealed class EarlierTests
         var writer = new StateWriter();
         while (!write(writer, int.MaxValue))
         {
-            // One piece has it all.
+            // One chunk holds the whole snapshot.
         }
 
         return writer.ToArray();
     }
 
-    /// <summary>Of several circles of one operation only the first is told by the shortest way.</summary>
+    /// <summary>Translates the frozen table's deadlock description into the current wording. The locks and nodes in it stay the same.</summary>
+    private static LockEvent WithCurrentWording(LockEvent lockEvent) => lockEvent with
+    {
+        DeadlockDescription = lockEvent.DeadlockDescription?
+            .Replace(" is with a program of node ", " is held by a client on node ", StringComparison.Ordinal)
+            .Replace(" is with this program", " is held by this client", StringComparison.Ordinal),
+    };
+
+    /// <summary>Projects events for comparison. If one operation finds several deadlocks, only the first description is compared, because only that one is guaranteed to follow the shortest cycle.</summary>
     private static IEnumerable<object> Told(List<LockEvent> news)
     {
         var first = news.Find(static one => one.DeadlockDescription is not null).DeadlockDescription;

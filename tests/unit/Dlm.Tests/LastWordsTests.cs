@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Dlm.Tests;
 
-/// <summary>What is ordered while a view breaks up: some members hear it as part of the view, others after it, and some not at all.</summary>
+/// <summary>Tests lock operations that are ordered while a view breaks up. Some members deliver them in the regular view, others in the transitional view, and some not at all.</summary>
 public sealed class LastWordsTests
 {
     [Fact]
@@ -16,7 +16,7 @@ public sealed class LastWordsTests
         n1.Ask(other, "invoices");
         cluster.BreakUp(n1, n2);
         cluster.OrderOne();
-        cluster.OrderOne(n1, n2);   // their table is the newer one
+        cluster.OrderOne(n1, n2);   // n1 and n2 now have the newer table
         Assert.Equal([LockEventKind.Granted], n3.Heard.Select(static news => news.Kind));
 
         cluster.Install(8, false, n3);
@@ -65,7 +65,7 @@ public sealed class LastWordsTests
         Assert.Equal((LockMode.ProtectedRead, LockMode.Exclusive), n1.Locks.Entries.Select(static line => (line.Held, line.Wanted)).Single());
     }
 
-    /// <summary>The node that it has left finds it silent, and gives its lock to the next one there.</summary>
+    /// <summary>The client's former node sees its session expire and grants the lock to the next waiter there, so the new node must not grant it too.</summary>
     [Fact]
     public void Who_goes_to_the_other_machine_while_both_lose_each_other_has_nothing_there()
     {
@@ -88,12 +88,12 @@ public sealed class LastWordsTests
     {
         var cluster = new LockCluster { QuorateAlone = [new NodeId(1), new NodeId(2)] };
         (n1, n2) = (cluster.Start(1, 11), cluster.Start(2, 21));
-        n1.Open();   // else nobody says anything of locks
+        n1.Open();   // without a session, the nodes exchange no lock messages
         cluster.Form(n1, n2);
         return cluster;
     }
 
-    /// <summary>Each hears what it has said itself, and goes on alone.</summary>
+    /// <summary>Partitions the two nodes. Each delivers only its own message and then forms a quorate view alone.</summary>
     private static void LoseEachOther(LockCluster cluster, LockCluster.Member n1, LockCluster.Member n2)
     {
         cluster.BreakUp(n1, n2);

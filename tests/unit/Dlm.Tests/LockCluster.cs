@@ -5,7 +5,7 @@ using Membership.Totem;
 
 namespace Membership.Dlm.Tests;
 
-/// <summary>The locks of whole nodes, with what keeps them the same, over a bus on which a test says who hears what. Times are those of <c>timing: wan</c>.</summary>
+/// <summary>Runs the lock and replication cores of several nodes over a fake message bus, on which the test controls which node receives each message. Timeouts are those of <c>timing: wan</c>.</summary>
 internal sealed class LockCluster
 {
     private static readonly TimeSpan LinkDown = TimeSpan.FromSeconds(3);
@@ -15,22 +15,22 @@ internal sealed class LockCluster
 
     public Instant Now { get; private set; }
 
-    /// <summary>Of the rules that each new view goes by.</summary>
+    /// <summary>The protocol version of each newly installed view.</summary>
     public uint Rules { get; set; } = 1;
 
-    /// <summary>Each of these goes on alone where it hears none of the others.</summary>
+    /// <summary>The nodes that are quorate on their own when they lose contact with all others.</summary>
     public IReadOnlyCollection<NodeId> QuorateAlone { get; init; } = [];
 
-    /// <summary>In each new view: see <see cref="QuorumState.HasUnawareMember"/>.</summary>
+    /// <summary>Members that are added to each new view and cannot learn of a protocol upgrade. See <see cref="QuorumState.HasUnawareMember"/>.</summary>
     public NodeId[] Unaware { get; set; } = [];
 
-    /// <summary>Of an era, from the second rules on.</summary>
+    /// <summary>The maximum number of steps in one era, from protocol version 1 on.</summary>
     public ulong StepsMax { get; init; } = 1000;
 
-    /// <summary>Reports are on their way, by the first rules or by later ones.</summary>
+    /// <summary>Whether state reports are in flight, in the format of protocol version 0 or a later one.</summary>
     public bool HasReports => _bus.Exists(static one => one.Payload[0] is ReplicationOptions.LockKinds or ReplicationOptions.LockKinds + 5);
 
-    /// <summary>The same of what changes the locks.</summary>
+    /// <summary>Whether lock operations are in flight, in the format of protocol version 0 or a later one.</summary>
     public bool HasOperations => _bus.Exists(static one => one.Payload[0] is ReplicationOptions.LockKinds + 1 or ReplicationOptions.LockKinds + 6);
 
     public Member Start(ushort id, ulong boot) => new(this, id, boot);
@@ -52,13 +52,13 @@ internal sealed class LockCluster
         }
     }
 
-    /// <summary>The view of these breaks up: what they hear from here on others may not have heard.</summary>
+    /// <summary>Installs a transitional view on these members. Messages that they deliver afterwards may not have reached the other members.</summary>
     public void BreakUp(params Member[] members)
     {
-        foreach (var member in members) member.Input(() => member.Tables.OnView(Now, new View(new ViewId(member.Ring, member.Ring), [], null, [], []), null!, Now, member));   // nobody asks for a verdict then
+        foreach (var member in members) member.Input(() => member.Tables.OnView(Now, new View(new ViewId(member.Ring, member.Ring), [], null, [], []), null!, Now, member));   // the quorum state is not read for a transitional view
     }
 
-    /// <summary>These are together for the first time, and nobody outside has anything any more.</summary>
+    /// <summary>Forms the first view of these members and advances time until all earlier leases have expired.</summary>
     public void Form(params Member[] members)
     {
         Install(4, true, members);
@@ -68,7 +68,7 @@ internal sealed class LockCluster
         Confirm(members);
     }
 
-    /// <summary>All members have heard of each other in time.</summary>
+    /// <summary>Confirms the ring on each member, which renews its lease.</summary>
     public void Confirm(params Member[] members)
     {
         foreach (var member in members) member.Input(() => member.Tables.OnRingConfirmed(member.Ring, Now + Lease, member));
@@ -85,10 +85,10 @@ internal sealed class LockCluster
         while (_bus.Count > 0) OrderOne();
     }
 
-    /// <summary>The next message is delivered, safe, at all members of its sender's view.</summary>
+    /// <summary>Delivers the next message, with safe ordering, to all members of its sender's view.</summary>
     public void OrderOne() => OrderOne(_bus[0].From.Group);
 
-    /// <summary>As <see cref="OrderOne()"/>, at these only.</summary>
+    /// <summary>Delivers the next message like <see cref="OrderOne()"/>, but only to the given members.</summary>
     public void OrderOne(params Member[] members)
     {
         var (from, payload) = _bus[0];
@@ -96,10 +96,10 @@ internal sealed class LockCluster
         foreach (var member in members) member.Input(() => member.Tables.OnMessage(Now, new Delivery(from.Ring, new Seq(1), 0, from.Id, from.Boot, 1, DeliveryLevel.Safe, 0), payload, member));
     }
 
-    /// <summary>What is on its way reaches nobody.</summary>
+    /// <summary>Drops all messages that are in flight.</summary>
     public void Lose() => _bus.Clear();
 
-    /// <summary>What a node has around its locks, without its ring.</summary>
+    /// <summary>One simulated node: its lock and replication cores and their effects, without a real ring.</summary>
     internal sealed class Member : IReplicationEffects, ILockEffects
     {
         private readonly LockCluster _cluster;
@@ -128,7 +128,7 @@ internal sealed class LockCluster
 
         public List<FreedLocks> Freed { get; } = [];
 
-        /// <summary>Those that a ring would reserve.</summary>
+        /// <summary>The eras that have begun on this node, which a real ring would reserve.</summary>
         public List<ulong> Eras { get; } = [];
 
         public uint Open() => Locks.Open(_cluster.Now, _cluster.Now + Lease, Lease);
@@ -151,16 +151,16 @@ internal sealed class LockCluster
 
         void IReplicationEffects.SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint) => _cluster._bus.Add((this, payload.ToArray()));
 
-        void IReplicationEffects.Persist(TableRecord record) => throw new InvalidOperationException("locks are not kept on disk");
+        void IReplicationEffects.Persist(TableRecord record) => throw new InvalidOperationException("locks are never persisted");
 
         void IReplicationEffects.OperationDone(ulong number, LogPosition position)
         {
-            // Sessions hear of their locks instead.
+            // Lock sessions receive lock events instead.
         }
 
         void IReplicationEffects.LeaseRenewed(Instant until)
         {
-            // Nobody else here holds anything.
+            // Only locks depend on the lease in these tests.
         }
 
         void IReplicationEffects.EraBegan(ulong era) => Eras.Add(era);

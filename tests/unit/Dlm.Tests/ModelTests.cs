@@ -4,7 +4,7 @@ using Membership.Replication;
 
 namespace Membership.Dlm.Tests;
 
-/// <summary>The table against <see cref="NaiveLocks"/>, over random operations.</summary>
+/// <summary>Compares the lock table with the reference model <see cref="NaiveLocks"/> over random operations.</summary>
 public sealed class ModelTests
 {
     private const int Sessions = 6;
@@ -47,7 +47,7 @@ public sealed class ModelTests
         return table;
     }
 
-    /// <summary>What a member that joins has: the table as it was, written while it goes on changing, and then what changed it meanwhile.</summary>
+    /// <summary>Builds the table of a joining member: transfers a snapshot while the original keeps changing, then applies the operations that were ordered in the meantime.</summary>
     private static LockTable Copy(LockTable table, Random random, NaiveLocks naive, ref ulong request, ref ulong step)
     {
         var (copy, digest, isLast) = (new LockTable { ProtocolVersion = table.ProtocolVersion }, table.Digest, false);

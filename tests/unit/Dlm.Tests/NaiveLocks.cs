@@ -1,18 +1,18 @@
 namespace Membership.Dlm.Tests;
 
-/// <summary>Locks as slowly and plainly as they can be written: one list of all who have or want something, looked through from the start for each question. A view that is clear.</summary>
+/// <summary>A deliberately simple and slow reference model of the lock table: one list of all holders and waiters, scanned in full for each request. It assumes a view in which all earlier leases have expired.</summary>
 internal sealed class NaiveLocks
 {
-    // Row: held. Column: asked. In the order of LockMode.
+    // The mode compatibility matrix. Rows are held modes and columns are requested modes, both in the order of LockMode.
     private static readonly string[] GoTogether = ["yyyyyy", "yyyyyn", "yyynnn", "yynynn", "yynnnn", "ynnnnn"];
 
     private readonly List<Row> _rows = [];
     private int _turn;
 
-    /// <summary>From 1 on who only tries may stand behind others who try for the same, and who wants the mode that he has waits for no other one.</summary>
+    /// <summary>The protocol version to model. From version 1 on, a try-lock may queue behind identical try-locks, and a conversion to the held mode cancels a pending conversion.</summary>
     public uint Rules { get; init; }
 
-    /// <summary>Somebody's interest in a name.</summary>
+    /// <summary>One session's request for one lock, either held or waiting.</summary>
     internal sealed class Row
     {
         public required uint Session { get; init; }
@@ -31,10 +31,10 @@ internal sealed class NaiveLocks
 
         public bool Keeps { get; set; }
 
-        /// <summary>It waits only for those who may keep the lock without using it.</summary>
+        /// <summary>Whether this is a try-lock, which waits only for holders that may be caching the lock without using it.</summary>
         public bool Tries { get; set; }
 
-        /// <summary>Since when it waits.</summary>
+        /// <summary>The sequence number at which this request started to wait.</summary>
         public int Turn { get; set; }
     }
 
@@ -77,7 +77,7 @@ internal sealed class NaiveLocks
 
     public Row? Find(uint session, ulong request) => _rows.Find(row => row.Session == session && row.Request == request);
 
-    /// <summary>Some work would have to end before it ends.</summary>
+    /// <summary>Returns whether there is a deadlock, that is, a work unit that directly or indirectly waits for itself.</summary>
     public bool HasCircle() => _rows.Exists(row => row.Wanted is not null && IsInCircle(row));
 
     private void Want(Row row, LockMode mode, bool waits)
@@ -157,7 +157,7 @@ internal sealed class NaiveLocks
         return false;
     }
 
-    /// <summary>It disturbs the one that waits, or somebody between them.</summary>
+    /// <summary>Returns whether another request blocks the waiter, by conflicting with it or with a request that is queued ahead of it.</summary>
     private bool MustEndBefore(Row other, Row wait)
     {
         if (other == wait || other.Name != wait.Name || wait is { Held: null, Slots: > 1 }) return false;

@@ -4,7 +4,7 @@ using Membership.Replication;
 
 namespace Membership.Dlm.Tests;
 
-/// <summary>In place of the resources: nobody has said of any absent node that it is down.</summary>
+/// <summary>A stub for the resource table in which no absent node has been confirmed down.</summary>
 internal sealed class NobodyDown : IReplicatedTable
 {
     public bool IsUnused => true;

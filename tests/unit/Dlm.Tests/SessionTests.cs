@@ -5,7 +5,7 @@ using Membership.Totem;
 
 namespace Membership.Dlm.Tests;
 
-/// <summary>What the programs of one node are told, and when their sessions end.</summary>
+/// <summary>Tests which lock events the clients of one node receive, and when their sessions end.</summary>
 public sealed class SessionTests : ILockEffects
 {
     private static readonly NodeId Self = new(1);
@@ -23,7 +23,7 @@ public sealed class SessionTests : ILockEffects
 
     public SessionTests()
     {
-        _node = new LockNode(Self, 1, null!);   // nobody asks for absent nodes here
+        _node = new LockNode(Self, 1, null!);   // these tests never query the nodes that are confirmed down
         _session = _node.Open(default, default, Lease);
         BeginView();
     }
@@ -60,7 +60,7 @@ public sealed class SessionTests : ILockEffects
         Acquire();
         ApplyAll();
         Assert.Empty(_news);
-        Assert.False(_node.HoldsAnyLock);   // nothing that the end of a lease could take
+        Assert.False(_node.HoldsAnyLock);   // so a lease expiry has nothing to revoke
         _mayHold = true;
         ApplyAll();
         Assert.Equal([LockEventKind.Granted], _news.Select(news => news.Kind));
@@ -97,7 +97,7 @@ public sealed class SessionTests : ILockEffects
     {
         Acquire();
         Table.Suspend();
-        _submitted.Clear();   // it was ordered where nobody else heard of it
+        _submitted.Clear();   // the request was ordered, but no other node delivered it
         BeginView();
         Assert.Single(_submitted);
         ApplyAll();
@@ -136,7 +136,7 @@ public sealed class SessionTests : ILockEffects
         Acquire();
         ApplyAll();
         _node.Release(_session, 1, this);
-        _submitted.Clear();   // who heard of it is gone, and the next view goes by the table of one who did not
+        _submitted.Clear();   // the nodes that delivered the release are gone, and the next view adopts a table without it
         BeginView();
         ApplyAll();
         Assert.Empty(_node.Entries);
@@ -169,7 +169,7 @@ public sealed class SessionTests : ILockEffects
     public void Who_comes_from_another_node_is_silent_when_the_time_is_over_that_it_may_have_given_him()
     {
         var next = ComeFromAnotherNode();
-        _node.OnTick(new Instant(5_000_000_000), this);   // this node was cut off meanwhile
+        _node.OnTick(new Instant(5_000_000_000), this);   // this node was partitioned in the meantime
         ApplyAll();
         Assert.DoesNotContain(_news, news => news.Session.Number == next && news.Kind == LockEventKind.Lost);
         _node.OnTick(new Instant(8_000_000_000), this);
@@ -251,7 +251,7 @@ public sealed class SessionTests : ILockEffects
 
         _room = 10;
         for (var request = 1UL; request <= count; request++) _node.Release(_session, request, this);
-        Assert.Equal(LockSubmitResult.TooManyInFlight, _node.Acquire(_session, [new LockOperation.Acquire(_session, count + 1, "orders", LockMode.Exclusive, Waits: true)], this));   // only questions are refused
+        Assert.Equal(LockSubmitResult.TooManyInFlight, _node.Acquire(_session, [new LockOperation.Acquire(_session, count + 1, "orders", LockMode.Exclusive, Waits: true)], this));   // only new requests are refused, never releases
         while (_submitted.Count > 0) ApplyAll();
         Assert.Empty(_node.Entries);
     }
@@ -283,14 +283,14 @@ public sealed class SessionTests : ILockEffects
         Assert.Equal(LockSubmitResult.NotHeld, Convert(LockMode.Exclusive));
         var other = _node.Open(default, default, Lease);
         foreach (var session in (uint[])[_session, other]) _node.Acquire(session, [new LockOperation.Acquire(session, 1, "orders", LockMode.ProtectedRead, Waits: true)], this);
-        Assert.Equal(LockSubmitResult.NotHeld, Convert(LockMode.Exclusive));   // it waits
+        Assert.Equal(LockSubmitResult.NotHeld, Convert(LockMode.Exclusive));   // the request is not granted yet
         ApplyAll();
         Assert.Equal(LockSubmitResult.Accepted, Convert(LockMode.Exclusive));
         ApplyAll();
         Assert.Equal(LockSubmitResult.Converting, Convert(LockMode.ProtectedWrite));
         _news.Clear();
 
-        Assert.Equal(LockSubmitResult.Accepted, Convert(LockMode.ProtectedRead));   // what it has: it waits no longer
+        Assert.Equal(LockSubmitResult.Accepted, Convert(LockMode.ProtectedRead));   // converting to the held mode cancels the pending conversion
 
         ApplyAll();
         Assert.Equal((LockEventKind.Granted, LockMode.ProtectedRead), (Assert.Single(_news).Kind, _news[0].Mode));
@@ -312,7 +312,7 @@ public sealed class SessionTests : ILockEffects
         var next = _node.Open(default, default, Lease);
         _node.Resume(next, _node.IdOf(former), this);
         ApplyAll();
-        _submitted.Clear();   // the end of the former session
+        _submitted.Clear();   // drops the operation that closes the former session
         Assert.Equal((LockSubmitResult.Accepted, LockSubmitResult.NumberInUse), (Ask(next, 1), Ask(next, 1)));
         Assert.Empty(_submitted);
     }
@@ -345,7 +345,7 @@ public sealed class SessionTests : ILockEffects
 
     void ILockEffects.OnLockEvent(in LockEvent lockEvent) => _news.Add(lockEvent);
 
-    /// <summary>A program has a lock, and asks to go on with it by a new session.</summary>
+    /// <summary>Acquires a lock and starts to migrate its session to a new one. Returns the new session's number.</summary>
     private uint ComeFromAnotherNode()
     {
         Acquire();
@@ -360,7 +360,7 @@ public sealed class SessionTests : ILockEffects
     private void ApplyAll()
     {
         foreach (var operation in _submitted) Table.Apply(new LogPosition(_era, 1), Self, operation);
-        _submitted.Clear();   // there is room again
+        _submitted.Clear();   // frees the in-flight capacity
         _node.ProcessPendingWork(1, OthersEnd, _mayHold, this);
     }
 

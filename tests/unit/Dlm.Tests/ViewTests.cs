@@ -3,7 +3,7 @@ using Membership.Replication;
 
 namespace Membership.Dlm.Tests;
 
-/// <summary>What the loss of a node does to locks.</summary>
+/// <summary>Tests how view changes and node failures affect the lock table.</summary>
 public sealed class ViewTests
 {
     private static ulong _era, _step;
@@ -68,7 +68,7 @@ public sealed class ViewTests
     {
         var table = Begun();
         Ask(table, Second, "orders");
-        Ask(table, Third, "orders", 2, LockMode.Null);   // keeps the name known
+        Ask(table, Third, "orders", 2, LockMode.Null);   // keeps the lock's queue in the table
         Begin(table, 2, isClear: false, Second, Third);
         table.Apply(Next(), Second.Node, new LockOperation.Release(Second.Number, 1));
         Begin(table, 3, isClear: false, Second, Third);
@@ -105,7 +105,7 @@ public sealed class ViewTests
         Ask(table, Third, "orders", 2);
         table.Apply(Next(), Second.Node, new LockOperation.Release(Second.Number, 1));
         table.Apply(Next(), Third.Node, new LockOperation.Release(Third.Number, 1));
-        Assert.Empty(Granted(table));   // a reader of the lost node may go on
+        Assert.Empty(Granted(table));   // a reader on the failed node may still be active
         table.OnEarlierLeasesExpired(Next());
         Assert.Equal([Third], Granted(table));
     }
@@ -134,7 +134,7 @@ public sealed class ViewTests
         Ask(table, Third, "orders", mode: LockMode.ConcurrentWrite);
         table.Events.Clear();
         table.BeginView(new LogPosition(9, 0), [KeyValuePair.Create(Second.Node, Second.Incarnation), KeyValuePair.Create(Third.Node, Third.Incarnation)], new HashSet<SessionId> { Third }, new HashSet<SessionId>(), earlierLeasesExpired: false, new HashSet<NodeId>());
-        Assert.Empty(Granted(table));   // what the lost node has may be more by now
+        Assert.Empty(Granted(table));   // the failed node may have converted to a stronger mode in the meantime
     }
 
     [Fact]
@@ -144,7 +144,7 @@ public sealed class ViewTests
         Ask(table, First, "orders");
         Ask(table, Second, "orders");
         table.Apply(Next(), First.Node, new LockOperation.Write(First.Number, 1, [7]));
-        table.Apply(Next(), Second.Node, new LockOperation.Write(Second.Number, 1, [8]));   // it only waits
+        table.Apply(Next(), Second.Node, new LockOperation.Write(Second.Number, 1, [8]));   // ignored, because this session is only a waiter
         table.Events.Clear();
         table.Apply(Next(), First.Node, new LockOperation.Release(First.Number, 1));
         Assert.Equal([7], Assert.Single(table.Events).Value!);
@@ -161,11 +161,11 @@ public sealed class ViewTests
     }
 
     [Theory]
-    [InlineData("given back", false)]
+    [InlineData("released", false)]
     [InlineData("ended", false)]
     [InlineData("lost", true)]
     [InlineData("node lost", true)]
-    [InlineData("given back before this view", true)]
+    [InlineData("released before this view", true)]
     public void A_value_is_in_doubt_after_a_loss_also_before_the_first_write_and_not_after_an_end_in_good_order(string how, bool isInDoubt)
     {
         var table = Begun();
@@ -180,7 +180,7 @@ public sealed class ViewTests
             {
                 "ended" => new LockOperation.Close(First.Number),
                 "lost" => new LockOperation.Close(First.Number, IsLost: true),
-                _ => new LockOperation.Release(First.Number, 1, IsReplay: how != "given back"),
+                _ => new LockOperation.Release(First.Number, 1, IsReplay: how != "released"),
             });
         }
 
@@ -201,7 +201,7 @@ public sealed class ViewTests
         Begin(table, 10, isClear: false, Second, Third);
         table.Events.Clear();
         Try(table, Third, "mail");
-        table.OnIndefinitePartition(Next());   // the node that is gone may have it for as long as it is away
+        table.OnIndefinitePartition(Next());   // the absent node may hold the lock for as long as the partition lasts
         Assert.Equal((Third, LockEventKind.Busy), (Assert.Single(table.Events).Session, table.Events[0].Kind));
     }
 
@@ -244,7 +244,7 @@ public sealed class ViewTests
         Assert.Equal([(First, LockEventKind.Lost), (next, LockEventKind.Resumed)], table.Events.Select(news => (news.Session, news.Kind)));
         Assert.Equal([1UL, 2UL], table.LocksOf(next).Select(entry => entry.Request));
 
-        table.Apply(Next(), First.Node, new LockOperation.Close(First.Number));   // the last word of its former daemon
+        table.Apply(Next(), First.Node, new LockOperation.Close(First.Number));   // the former daemon's final operation for this session
         Assert.Equal(LockMode.Exclusive, table.Find(next, 1)?.Held);
         table.Events.Clear();
         table.Apply(Next(), next.Node, new LockOperation.Release(next.Number, 1));
@@ -263,7 +263,7 @@ public sealed class ViewTests
         var next = Second with { Number = 5 };
         table.Apply(Next(), next.Node, new LockOperation.Resume(next.Number, First));
         Assert.Empty(table.LocksOf(next));
-        Assert.Equal(LockMode.Exclusive, table.Find(First, 1)?.Held);   // until its time is over
+        Assert.Equal(LockMode.Exclusive, table.Find(First, 1)?.Held);   // held until the session's lease expires
     }
 
     [Fact]
@@ -299,7 +299,7 @@ public sealed class ViewTests
         table.ProtocolVersion = 1;
         void Ask(SessionId who, ulong request, string name, ulong firstOfWork) =>
             table.Apply(Next(), who.Node, new LockOperation.Acquire(who.Number, request, name, LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: firstOfWork));
-        Ask(First, 2, "b", firstOfWork: 1);   // a view has swallowed the question for its first lock
+        Ask(First, 2, "b", firstOfWork: 1);   // the request for this work unit's first lock was lost in a view change
         Ask(Second, 1, "a", firstOfWork: 0);
         Ask(Second, 2, "b", firstOfWork: 1);
         table.Events.Clear();

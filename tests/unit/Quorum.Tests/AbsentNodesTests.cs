@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Quorum.Tests;
 
-/// <summary>What a side remembers of nodes that it has not met since they could act by themselves.</summary>
+/// <summary>Tests what a partition remembers about absent nodes that could have been quorate on their own since it last saw them.</summary>
 public sealed class AbsentNodesTests
 {
     private static readonly QuorumOptions TwoNode = Of(1, 2) with { Mode = QuorumMode.TwoNode };
@@ -15,7 +15,7 @@ public sealed class AbsentNodesTests
         Assert.True(State(world, 2).IsQuorate);
         Assert.All([1, 3], node => Assert.Equal((true, "2", null), (State(world, node).IsQuorate, Alone(world, node), State(world, node).Lease)));
 
-        // It is on their disks, and whoever joins them learns of it.
+        // The absent node is recorded on the members' disks, and any node that joins them learns of it.
         world.Stop(world.Nodes[0], losesDisk: false);
         world.Start(world.Nodes[0]);
         world.Views([1, 3], [2]);
@@ -50,7 +50,7 @@ public sealed class AbsentNodesTests
         foreach (var node in world.Nodes) node.Install();
         while (world.Nodes.Any(static node => node.Order() | node.Deliver()))
         {
-            // The disks of nodes 1 and 3 write, that of node 2 does not.
+            // Nodes 1 and 3 complete their disk writes, but node 2 does not.
             while (world.Nodes[0].EndWrite() | world.Nodes[2].EndWrite()) { }
         }
 
@@ -66,7 +66,7 @@ public sealed class AbsentNodesTests
     {
         var world = LeftWhileCut();
         world.Stop(world.Nodes[1], losesDisk: false);
-        world.Nodes[0].Core!.OnConfirmedDown([new(2)], [], world.Nodes[0]);   // said for one absence, which ends when it is switched on behind the cut
+        world.Nodes[0].Core!.OnConfirmedDown([new(2)], [], world.Nodes[0]);   // a non-permanent confirmation, which ends if node 2 is powered on in the other partition
         world.Quiesce();
         Assert.All([1, 3], node => Assert.Equal("2", Alone(world, node)));
 
@@ -84,7 +84,7 @@ public sealed class AbsentNodesTests
         world.Stop(world.Nodes[1], losesDisk: false);
         world.Views([1]);
         world.Grant(1, 2, elsewhere: 0);
-        Assert.Equal("", Unmet(world, 1));   // the ordinary loss of a node
+        Assert.Equal("", Unmet(world, 1));   // an ordinary node failure leaves no node unaccounted for
 
         world.Stop(world.Nodes[0], losesDisk: false);
         world.Start(world.Nodes[1]);
@@ -92,7 +92,7 @@ public sealed class AbsentNodesTests
         world.Grant(2, 3, elsewhere: 2);
         Assert.Equal((true, "1"), (State(world, 2).IsQuorate, Unmet(world, 2)));
 
-        // Its next start knows it too, though the witness speaks of no newer grant.
+        // Node 2 still knows this after a restart, although the witness reports no newer grant elsewhere.
         world.Stop(world.Nodes[1], losesDisk: false);
         world.Start(world.Nodes[1]);
         world.Views([2]);
@@ -104,7 +104,7 @@ public sealed class AbsentNodesTests
         Assert.Equal("", Unmet(world, 2));
         world.Views([1], [2]);
         world.Grant(1, 5, elsewhere: 4);
-        Assert.Equal((true, ""), (State(world, 1).IsQuorate, Unmet(world, 1)));   // it has met node 2 since
+        Assert.Equal((true, ""), (State(world, 1).IsQuorate, Unmet(world, 1)));   // node 1 has shared a view with node 2 since that grant
     }
 
     [Fact]
@@ -130,10 +130,10 @@ public sealed class AbsentNodesTests
         world.Nodes[0].Core!.OnWitnessVotingNumber(Seen, world.Nodes[0]);
         world.Quiesce();
 
-        Assert.All(world.Nodes, node => Assert.True(node.Durable!.Voting.Number > Seen, $"{node.Durable.Voting.Number}"));   // it refuses its votes to older ones
+        Assert.All(world.Nodes, node => Assert.True(node.Durable!.Voting.Number > Seen, $"{node.Durable.Voting.Number}"));   // the witness refuses partitions with a lower number
     }
 
-    /// <summary>A power cut of both, of which one is back first.</summary>
+    /// <summary>Both nodes lose power, and one of them comes back first.</summary>
     [Fact]
     public void After_an_ordinary_power_cut_nobody_is_missed()
     {
@@ -168,7 +168,7 @@ public sealed class AbsentNodesTests
         Assert.False(node.Core.State.IsQuorate);
     }
 
-    /// <summary>A pair in mode two-node is cut in two; on one side an administrator adds a third node and writes another mode.</summary>
+    /// <summary>Partitions a cluster in two-node mode. In one partition, an administrator then adds a third node and changes the quorum mode.</summary>
     private static HistoryWorld LeftWhileCut()
     {
         var files = new[] { TwoNode, TwoNode, TwoNode, Of(1, 2, 3) };
@@ -185,7 +185,7 @@ public sealed class AbsentNodesTests
         return world;
     }
 
-    /// <summary>Two nodes with a witness, which has given its votes to both at first.</summary>
+    /// <summary>Creates a cluster of two nodes and a witness, in which the witness has granted its votes to the view of both nodes.</summary>
     private static HistoryWorld Pair()
     {
         var world = new HistoryWorld(1, 2, node => Witnessed with { Self = node });

@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Quorum.Tests;
 
-/// <summary>Leases became shorter, and somebody who has not heard of it may hold by the longer ones.</summary>
+/// <summary>Tests a configuration change that shortens the lease while a node that missed the change may still use the longer one.</summary>
 public sealed class EarlierLeaseTests
 {
     private static readonly TimeSpan Longer = TimeSpan.FromMilliseconds(2200);

@@ -4,14 +4,14 @@ using Xunit.Abstractions;
 namespace Membership.Quorum.Tests;
 
 /// <summary>
-/// Thousands of drawn histories in which the nodes have different files: read at a start or while running, in any order, beside splits, crashes and lost state directories. One side is quorate at most, whatever the files say.
+/// Runs thousands of random histories in which the nodes have different configuration files. The files are read at startup or on reload, in any order, interleaved with partitions, crashes and lost state directories. At most one partition may be quorate, whatever the files contain.
 /// </summary>
 public sealed class FileHistoryTests(ITestOutputHelper output)
 {
     private const int Machines = 6;
     private const string WitnessSetting = "witness";
 
-    /// <summary>How the files of a history differ, beside their nodes.</summary>
+    /// <summary>The ways in which the configuration files of one history can differ, in addition to their node lists.</summary>
     private static readonly (string Name, Func<QuorumOptions, Random, QuorumOptions> Rules)[] Settings =
     [
         ("nodes", static (options, _) => options),
@@ -26,7 +26,7 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
         (WitnessSetting, WithWitness),
     ];
 
-    /// <summary>A witness comes and goes, with one vote for an even number of nodes, or with all less one.</summary>
+    /// <summary>Randomly configures no witness, an ffsplit witness with one vote for an even number of nodes, or an lms witness with one vote fewer than there are nodes.</summary>
     private static QuorumOptions WithWitness(QuorumOptions options, Random random) => random.Next(3) switch
     {
         0 when options.Voters.Count % 2 == 0 => options with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1, WitnessName = "witness" },
@@ -34,7 +34,7 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
         _ => options,
     };
 
-    /// <summary>Each setting, and how many nodes may be without their state directories at one time.</summary>
+    /// <summary>The test cases: each setting, with the number of nodes that may have lost their state directories at the same time.</summary>
     public static TheoryData<string, int> Names => new()
     {
         { "nodes", 0 },
@@ -66,16 +66,16 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
             }
             catch (Exception broken) when (broken is BrokenPromiseException or InvariantBrokenException)
             {
-                Assert.Fail($"{name}, {lostAtOnce} lost at once, seed {seed}: {broken.Message}");
+                Assert.Fail($"{name}, up to {lostAtOnce} state directories lost at once, seed {seed}: {broken.Message}");
             }
         }
 
-        output.WriteLine($"{name}, {lostAtOnce} lost at once: {seeds} histories, {primaries} primary views, {changes} changes by files");
-        var enough = lostAtOnce == 0 ? seeds : seeds / 2;   // without state directories a cluster has less time to change anything
-        Assert.True(primaries > seeds && changes > enough, $"the histories show hardly anything: {primaries} primary views, {changes} changes");
+        output.WriteLine($"{name}, up to {lostAtOnce} state directories lost at once: {seeds} histories, {primaries} primary views, {changes} configuration changes");
+        var enough = lostAtOnce == 0 ? seeds : seeds / 2;   // lost state directories leave the cluster less time for changes
+        Assert.True(primaries > seeds && changes > enough, $"too little happened for a meaningful test: {primaries} primary views, {changes} changes");
     }
 
-    /// <summary>The first nodes have one file and found the cluster. Each later file names some of the machines, the first one always among them: nobody makes a cluster of strangers under its name.</summary>
+    /// <summary>Runs one history. The initial nodes share one file and bootstrap the cluster. Each later file lists a random subset of the nodes that always includes node 1, because an administrator does not reuse a cluster's name for an unrelated set of nodes.</summary>
     private static (HistoryWorld World, int Changes) Run(Func<QuorumOptions, Random, QuorumOptions> rules, bool hasWitness, int lostAtOnce, int seed)
     {
         var random = new Random(seed * 7919);
@@ -100,7 +100,7 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
             var steps = random.Next(2) == 0 ? random.Next(30) : random.Next(400);
             for (var step = 0; step < steps; step++) world.Step();
             if (random.Next(3) == 0) world.Quiesce();
-            seen.UnionWith(world.Running.Where(node => node.Durable is not null).Select(node => (long)node.Durable!.Voting.VoterSet!.GetHashCode()));   // written since its first start
+            seen.UnionWith(world.Running.Where(node => node.Durable is not null).Select(node => (long)node.Durable!.Voting.VoterSet!.GetHashCode()));   // the voter set is persisted from the node's first start on
         }
 
         foreach (var node in world.Nodes)
@@ -116,13 +116,13 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
         {
             var (state, configuration) = (node.Core!.State, node.Core.Configuration);
             if (state.IsQuorate && configuration is { WaitReason: "", Upcoming.Count: 0 } && configuration.Active == new VoterSet(newest, "")) continue;
-            throw new BrokenPromiseException($"all nodes are together with one file, and node {node.Id} says: {state.IsQuorate} {state.Reason}; {configuration.WaitReason}\n{string.Join('\n', world.Trace.TakeLast(60))}");
+            throw new BrokenPromiseException($"all nodes are in one view with the same file, but node {node.Id} reports: {state.IsQuorate} {state.Reason}; {configuration.WaitReason}\n{string.Join('\n', world.Trace.TakeLast(60))}");
         }
 
         return (world, seen.Count - 1);
     }
 
-    /// <summary>An administrator copies the newest file to all machines and types the command.</summary>
+    /// <summary>Simulates an administrator who copies the newest file to all nodes and requests a reload.</summary>
     private static void CopyToAll(HistoryWorld world, QuorumOptions[] files, QuorumOptions newest, LostDirectories lost)
     {
         foreach (var node in world.Nodes.Where(node => !lost.Nodes.Contains(node.Id)))
@@ -134,7 +134,7 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
 
     private static void Disturb(HistoryWorld world, HistoryNode node, QuorumOptions[] files, QuorumOptions newest, LostDirectories lost, Random random)
     {
-        // A file may be copied long before it is read; a machine that is new has no older one, and one that has lost everything gets the one in force.
+        // A file may be copied long before it is read. A new node always gets the newest file, and a node that lost its state gets the active one.
         if (lost.Nodes.Contains(node.Id)) files[node.Id.Value] = lost.FileInForce;
         else if (random.Next(3) == 0 || (node.Durable is null && node.Core is null)) files[node.Id.Value] = newest;
         if (node.Core is null)
@@ -148,7 +148,7 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
     private static QuorumOptions File(IEnumerable<int> machines, Func<QuorumOptions, Random, QuorumOptions> rules, Random random) =>
         rules(new QuorumOptions { Self = default, Voters = [.. machines.Select(machine => new Voter(new NodeId((ushort)machine), 1))] }, random);
 
-    /// <summary>Who has lost his state directory and has not met a quorate side since, and what an administrator gives him in place of it.</summary>
+    /// <summary>Tracks the nodes that lost their state directory and have not been in a quorate partition since, and the configuration file that an administrator gives them.</summary>
     private sealed class LostDirectories(int atOnce, QuorumOptions founding)
     {
         public SortedSet<NodeId> Nodes { get; } = [];
@@ -164,7 +164,7 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
             }
         }
 
-        /// <summary>Who has forgotten the newest terms, or has missed them, is cut off from those who know them: together they may look like a cluster of earlier days.</summary>
+        /// <summary>Partitions the nodes that lost or missed the newest voting configuration from those that have it. Together, the former may look like an earlier state of the cluster.</summary>
         public static HistoryNode[][] Apart(HistoryWorld world)
         {
             var newest = world.Running.Select(static node => node.Durable?.Voting.Number).Max();

@@ -3,7 +3,7 @@ using Membership.Totem;
 
 namespace Membership.Quorum.Tests;
 
-/// <summary>One ring: its messages in their order.</summary>
+/// <summary>One simulated ring: its members and its messages in total order.</summary>
 internal sealed class RingLog(RingId id, HistoryNode[] members)
 {
     public RingId Id { get; } = id;
@@ -15,10 +15,10 @@ internal sealed class RingLog(RingId id, HistoryNode[] members)
     public List<(NodeId Sender, ulong Boot, byte[] Payload)> Messages { get; } = [];
 }
 
-/// <summary>How a node goes over to its next ring, equal at all that go together.</summary>
+/// <summary>Describes a node's transition to its next ring. It is the same for all nodes that move together.</summary>
 internal sealed record Passage(RingLog Log, HistoryNode[] Companions, int Received, int Regular, HashSet<NodeId> Departed);
 
-/// <summary>A machine with a quorum node: its disk, its place in the order, its queue.</summary>
+/// <summary>A simulated node around a real quorum core, with its disk, its position in the total order and its send queue.</summary>
 internal sealed class HistoryNode(HistoryWorld world, NodeId id) : IQuorumEffects
 {
     private readonly Queue<byte[]> _queue = new();
@@ -29,14 +29,14 @@ internal sealed class HistoryNode(HistoryWorld world, NodeId id) : IQuorumEffect
 
     public ulong Boot { get; private set; }
 
-    /// <summary>What the version that is installed here knows.</summary>
+    /// <summary>The highest protocol version that the release installed on this node supports.</summary>
     public uint KnowsRules { get; set; } = QuorumOptions.NewestRules;
 
     public QuorumNode? Core { get; private set; }
 
     public QuorumRecord? Durable { get; private set; }
 
-    /// <summary>At its start it had no record of the cluster.</summary>
+    /// <summary>Whether the node started without a saved quorum record.</summary>
     public bool HadNoRecord { get; private set; }
 
     public RingLog? Log { get; private set; }
@@ -53,7 +53,7 @@ internal sealed class HistoryNode(HistoryWorld world, NodeId id) : IQuorumEffect
 
     public bool HoldsGrant { get; set; }
 
-    /// <summary>A word about the witness is still to be delivered here.</summary>
+    /// <summary>Whether a message about the witness is still queued or undelivered on this node.</summary>
     public bool HasWitnessUnderWay =>
         _queue.Any(IsAboutWitness) || (Log is { } log && log.Messages.Skip(Delivered).Any(message => IsAboutWitness(message.Payload)));
 
@@ -61,7 +61,7 @@ internal sealed class HistoryNode(HistoryWorld world, NodeId id) : IQuorumEffect
 
     public int Asked { get; private set; }
 
-    /// <summary>How often it wanted a new ring.</summary>
+    /// <summary>The number of times that the quorum core requested a new ring.</summary>
     public int BegunAnew { get; private set; }
 
     void IQuorumEffects.ReformRing() => BegunAnew++;
@@ -86,11 +86,11 @@ internal sealed class HistoryNode(HistoryWorld world, NodeId id) : IQuorumEffect
     public void Change(QuorumChange change)
     {
         if (Core is null) return;
-        world.Note($"{Id}: asks for {change}");
+        world.Note($"{Id}: requests {change}");
         Core.RequestChange(world.Now, change, (ulong)++Asked, this);
     }
 
-    /// <summary>Its daemon reads a file again.</summary>
+    /// <summary>Simulates a reload of the node's configuration file.</summary>
     public void Read(QuorumOptions options)
     {
         if (Core is null) return;
@@ -98,7 +98,7 @@ internal sealed class HistoryNode(HistoryWorld world, NodeId id) : IQuorumEffect
         Core.OnFileRead(world.Now, new VoterSet(options, ""), "", this);
     }
 
-    /// <summary>The token is here: one queued message gets its place, behind all that were ordered before.</summary>
+    /// <summary>Simulates a token visit: appends one queued message to the ring's total order.</summary>
     public bool Order()
     {
         if (Core is null || Log is null || Next is not null || !_queue.TryDequeue(out var payload)) return false;
@@ -108,7 +108,7 @@ internal sealed class HistoryNode(HistoryWorld world, NodeId id) : IQuorumEffect
         return true;
     }
 
-    /// <summary>Receives what is missing and delivers one message.</summary>
+    /// <summary>Delivers the next message of the total order, receiving it first if necessary.</summary>
     public bool Deliver()
     {
         if (Core is null || Log is null || Next is not null || Delivered >= Log.Messages.Count) return false;
@@ -126,10 +126,10 @@ internal sealed class HistoryNode(HistoryWorld world, NodeId id) : IQuorumEffect
         return true;
     }
 
-    /// <summary>Rest of the old regular view, transitional view, what is owed in it, new regular view.</summary>
+    /// <summary>Moves the node to its next ring. Delivers the rest of the old regular view, the transitional view, that view's messages and then the new regular view.</summary>
     public void Install()
     {
-        var passage = Next!; // only called on the way to another ring
+        var passage = Next!; // only called while a transition is pending
         Next = null;
         HoldsGrant = false;
         View? transitional = null;
@@ -140,7 +140,7 @@ internal sealed class HistoryNode(HistoryWorld world, NodeId id) : IQuorumEffect
             ViewMember[] left = [.. view.Members.Except(companions)];
             transitional = new View(new ViewId(passage.Log.Id, old.Id), companions, view.Id, [], left)
             {
-                // Not everybody hears a goodbye.
+                // Not every node receives a leave announcement.
                 LeftCleanly = [.. left.Where(member => passage.Departed.Contains(member.Node) && world.Random.Next(3) != 0)],
             };
             IsInTransition = true;
@@ -160,7 +160,7 @@ internal sealed class HistoryNode(HistoryWorld world, NodeId id) : IQuorumEffect
 
     private void DeliverNext()
     {
-        var (sender, boot, payload) = Log!.Messages[Delivered]; // there is a ring while something is delivered
+        var (sender, boot, payload) = Log!.Messages[Delivered]; // messages are delivered only while the node has a ring
         Delivered++;
         Core!.OnMessage(world.Now, new Delivery(Log.Id, new Seq((ulong)Delivered), 0, sender, boot, 0, DeliveryLevel.Agreed, 1), payload, this);
         world.CheckAgreement(this);
@@ -168,10 +168,10 @@ internal sealed class HistoryNode(HistoryWorld world, NodeId id) : IQuorumEffect
 
     public void Submit(ReadOnlySpan<byte> payload) => _queue.Enqueue(payload.ToArray());
 
-    /// <summary>By which times replicated tables would wait here: what was last told.</summary>
+    /// <summary>The most recently reported lease times, which the replicated tables on this node would wait for.</summary>
     public LeaseTimes WaitsBy { get; private set; }
 
-    /// <summary>Verdicts that were told as new.</summary>
+    /// <summary>The number of quorum state changes that the core has reported.</summary>
     public int Verdicts { get; private set; }
 
     public void Changed(QuorumState state)
@@ -187,7 +187,7 @@ internal sealed class HistoryNode(HistoryWorld world, NodeId id) : IQuorumEffect
     public void ChangeDone(ulong tag, string? error)
     {
         world.Note($"{Id}: change {tag} {error ?? "done"}");
-        if (!Done.TryAdd(tag, error)) throw new BrokenPromiseException($"change {tag} of node {Id} ended twice");
+        if (!Done.TryAdd(tag, error)) throw new BrokenPromiseException($"change {tag} of node {Id} completed twice");
         if (error is null) world.Changes++;
     }
 }

@@ -3,14 +3,14 @@ using Xunit.Abstractions;
 
 namespace Membership.Quorum.Tests;
 
-/// <summary>Thousands of drawn histories: splits, merges, crashes with stale or lost disks, clean leaves, changes of votes, a witness.</summary>
+/// <summary>Runs thousands of random histories with partitions, merges, crashes with stale or lost disks, clean leaves, vote changes and a witness.</summary>
 public sealed class HistoryTests(ITestOutputHelper output)
 {
-    /// <summary>What is allowed to happen in a history.</summary>
-    /// <param name="Changes">Operators change votes and expected votes where there is quorum.</param>
-    /// <param name="Overrides">Operators lower expected votes where there is none: excepted from I29 from then on.</param>
+    /// <summary>Defines the quorum options of a history and the events that may occur in it.</summary>
+    /// <param name="Changes">Whether operators change votes and expected votes in quorate partitions.</param>
+    /// <param name="Overrides">Whether operators lower the expected votes in partitions without quorum. Invariant I29 is not checked after such an override.</param>
     /// <param name="LostDisks">How many different nodes may lose their state directory.</param>
-    /// <param name="Upgrades">Nodes begin with a version that knows no numbered rules, and are upgraded one by one; some go back.</param>
+    /// <param name="Upgrades">Whether the nodes start with a release that has no protocol versions and are upgraded one by one. Some are downgraded again.</param>
     private sealed record Setting(string Name, int Nodes, Func<QuorumOptions, QuorumOptions> Options, bool Changes, bool Overrides, int LostDisks, bool Upgrades = false);
 
     private static readonly Setting[] Settings =
@@ -60,7 +60,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
         }
 
         output.WriteLine($"{name}: {seeds} histories, {primaries} primary views, {changes} changes done");
-        Assert.True(primaries > seeds, "the histories show hardly any quorum");
+        Assert.True(primaries > seeds, "too few primary views for a meaningful test");
     }
 
     private static HistoryWorld Run(Setting setting, int seed)
@@ -111,7 +111,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
         world.Split([.. groups.Where(group => group.Count > 0).Select(group => group.ToArray())]);
     }
 
-    /// <summary>Puts another version on a machine. An older one refuses a state directory in which numbered rules are, so that one has to stay.</summary>
+    /// <summary>Installs another release on a node. An older release rejects a state directory that records a protocol version, so such a node keeps the newest release.</summary>
     private static void Install(HistoryNode node, uint knowsRules) => node.KnowsRules = node.Durable is { HighestProtocolVersion: > 0 } ? QuorumOptions.NewestRules : knowsRules;
 
     private static void AskForChange(HistoryWorld world, Setting setting, Random random)
@@ -134,7 +134,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>All run, all see each other, all is quiet: there is quorum, nothing is unfinished, every change has its answer.</summary>
+    /// <summary>Starts all nodes, merges them into one view and runs until idle. Then checks that the cluster has quorum, that nothing is pending and that every change request has a result.</summary>
     private static void End(HistoryWorld world, Setting setting)
     {
         foreach (var node in world.Nodes)
@@ -149,11 +149,11 @@ public sealed class HistoryTests(ITestOutputHelper output)
         foreach (var node in world.Nodes)
         {
             var state = node.Core!.State;
-            if (state.IsSynchronizing) throw new BrokenPromiseException($"node {node.Id} synchronizes for ever\n{string.Join('\n', world.Trace.TakeLast(40))}");
-            if (!setting.Overrides && !state.IsQuorate && !world.HasWitness) throw new BrokenPromiseException($"all nodes are together, and node {node.Id} has no quorum: {state.Reason}\n{string.Join('\n', world.Trace.TakeLast(60))}");
-            if (state.IsQuorate && node.Durable is not { Pending.Count: 0, Voting.Excluded.Count: 0 }) throw new BrokenPromiseException($"node {node.Id} has unfinished terms: {node.Durable}");
-            if (state.IsQuorate && state is not { ProtocolVersion: QuorumOptions.NewestRules, Outdated.Count: 0, NodesBlockingUpgrade.Count: 0 }) throw new BrokenPromiseException($"all nodes know the newest rules, and node {node.Id} goes by {state.ProtocolVersion}\n{string.Join('\n', world.Trace.TakeLast(60))}");
-            if (node.Done.Count != node.Asked) throw new BrokenPromiseException($"node {node.Id} asked for {node.Asked} changes, {node.Done.Count} ended\n{string.Join('\n', world.Trace.TakeLast(60))}");
+            if (state.IsSynchronizing) throw new BrokenPromiseException($"node {node.Id} never finishes synchronizing\n{string.Join('\n', world.Trace.TakeLast(40))}");
+            if (!setting.Overrides && !state.IsQuorate && !world.HasWitness) throw new BrokenPromiseException($"all nodes are in one view, but node {node.Id} has no quorum: {state.Reason}\n{string.Join('\n', world.Trace.TakeLast(60))}");
+            if (state.IsQuorate && node.Durable is not { Pending.Count: 0, Voting.Excluded.Count: 0 }) throw new BrokenPromiseException($"node {node.Id} has an unfinished voting change: {node.Durable}");
+            if (state.IsQuorate && state is not { ProtocolVersion: QuorumOptions.NewestRules, Outdated.Count: 0, NodesBlockingUpgrade.Count: 0 }) throw new BrokenPromiseException($"all nodes support the newest protocol version, but node {node.Id} uses version {state.ProtocolVersion}\n{string.Join('\n', world.Trace.TakeLast(60))}");
+            if (node.Done.Count != node.Asked) throw new BrokenPromiseException($"node {node.Id} requested {node.Asked} changes, but {node.Done.Count} completed\n{string.Join('\n', world.Trace.TakeLast(60))}");
         }
     }
 }

@@ -3,11 +3,11 @@ using Membership.Totem;
 
 namespace Membership.Quorum.Tests;
 
-/// <summary>A promise was broken; the message says which, and where in the history.</summary>
+/// <summary>Thrown when the simulation finds a violated guarantee. The message names the guarantee and includes the end of the trace.</summary>
 internal sealed class BrokenPromiseException(string message) : Exception(message);
 
-/// <summary>Quorum nodes on an ideal extended virtual synchrony: rings order messages, members receive prefixes, those that go on together deliver the same.</summary>
-/// <remarks>Everything follows from the seed. Checks I29 (one quorate side), I30 (primaries follow on each other) and I32 (one verdict per place of the order).</remarks>
+/// <summary>Simulates quorum nodes on ideal extended virtual synchrony: each ring totally orders its messages, each member receives a prefix of them, and members that move to the next ring together deliver the same messages.</summary>
+/// <remarks>The seed determines the whole run. Checks I29 (at most one quorate partition), I30 (consecutive primary views share a member) and I32 (one quorum state per log position).</remarks>
 internal sealed class HistoryWorld
 {
     private static readonly TimeSpan StepTime = TimeSpan.FromMilliseconds(50);
@@ -25,7 +25,7 @@ internal sealed class HistoryWorld
     private ulong _grants;
     private ulong _witnessTerms;
     private readonly Dictionary<(RingId Ring, uint Rules), HashSet<NodeId>> _rulesShown = [];
-    private uint _rulesInForce;   // all members of a primary view have gone by them
+    private uint _rulesInForce;   // the highest protocol version that all members of a primary view have used
 
     public HistoryWorld(int seed, int nodes, Func<NodeId, QuorumOptions> options)
     {
@@ -39,15 +39,15 @@ internal sealed class HistoryWorld
 
     public Instant Now { get; private set; }
 
-    /// <summary>Each message that was ordered and each record on a disk, as bytes.</summary>
+    /// <summary>One line for each ordered message and each persisted record, with its bytes in hex.</summary>
     public List<string> Said { get; } = [];
 
     public Random Random => _random;
 
-    /// <summary>Some file names a witness: it may have been in two primary views that share no node.</summary>
+    /// <summary>Whether any configuration file has a witness. If so, consecutive primary views may share only the witness and no node.</summary>
     public bool HasWitness { get; set; }
 
-    /// <summary>False once something happened that the documentation excepts.</summary>
+    /// <summary>Whether to check that at most one partition is quorate. Set to false after one of the documented exceptions has occurred.</summary>
     public bool ChecksUniqueness { get; set; } = true;
 
     public int Primaries { get; private set; }
@@ -63,17 +63,17 @@ internal sealed class HistoryWorld
     public void Start(HistoryNode node)
     {
         node.Start(_options(node.Id), ++_boot);
-        Note($"start {node.Id} record {(node.Durable is null ? "none" : $"epoch {node.Durable.Epoch} terms {node.Durable.Voting.Number}")}, file {string.Join(' ', _options(node.Id).Voters)}");
+        Note($"start {node.Id} record {(node.Durable is null ? "none" : $"epoch {node.Durable.Epoch} voting number {node.Durable.Voting.Number}")}, file {string.Join(' ', _options(node.Id).Voters)}");
     }
 
     public void Stop(HistoryNode node, bool losesDisk)
     {
         node.Stop(losesDisk);
-        if (Nodes.All(static other => other.Durable is not { HighestProtocolVersion: > 0 })) _rulesInForce = 0;   // nobody is left who could know
+        if (Nodes.All(static other => other.Durable is not { HighestProtocolVersion: > 0 })) _rulesInForce = 0;   // no remaining disk records a protocol version
         Note($"stop {node.Id}{(losesDisk ? " and loses its disk" : "")}");
     }
 
-    /// <summary>All nodes were in a primary view once, and have just started again.</summary>
+    /// <summary>Bootstraps the cluster with a primary view of all nodes, then restarts every node with its saved state.</summary>
     public void RestartFounded()
     {
         Split([[.. Nodes]]);
@@ -82,7 +82,7 @@ internal sealed class HistoryWorld
         foreach (var node in Nodes) Start(node);
     }
 
-    /// <summary>One thing happens somewhere: a message is ordered, received or delivered, a write ends, a deadline comes.</summary>
+    /// <summary>Performs one random step on a random node: orders, receives or delivers a message, completes a disk write or handles a timer tick.</summary>
     public void Step()
     {
         Now += StepTime * _random.NextDouble();
@@ -90,7 +90,7 @@ internal sealed class HistoryWorld
         if (node.Core is null) return;
         if (node.Next is not null)
         {
-            // Between two rings a node does nothing but go over.
+            // Between two rings, a node can only install the next view.
             if (_random.Next(3) == 0) node.Install();
         }
         else
@@ -108,7 +108,7 @@ internal sealed class HistoryWorld
         CheckUniqueness();
     }
 
-    /// <summary>Lets everything that is under way come to its end.</summary>
+    /// <summary>Runs the simulation until all pending views, messages and disk writes have completed. Advances time by 60 s.</summary>
     public void Quiesce()
     {
         for (var quiet = 0; quiet < 3; quiet++)
@@ -135,7 +135,7 @@ internal sealed class HistoryWorld
         }
     }
 
-    /// <summary>The running nodes form these groups. Those of one old ring that stay together deliver the same before they go over.</summary>
+    /// <summary>Starts to partition the running nodes into the given groups. Members of one old ring that stay together deliver the same messages before they install the new view.</summary>
     public void Split(IReadOnlyList<HistoryNode[]> groups)
     {
         foreach (var node in Running)
@@ -162,14 +162,14 @@ internal sealed class HistoryWorld
         Note($"views {string.Join(" | ", groups.Select(group => string.Join(',', group.Select(node => node.Id))))}");
     }
 
-    /// <summary>These nodes are together, by their numbers, and everything under way has come to its end.</summary>
+    /// <summary>Partitions the nodes, given by id, into these views and runs until all pending work has completed.</summary>
     public void Views(params int[][] sides)
     {
         Split([.. sides.Select(side => side.Select(id => Nodes[id - 1]).ToArray())]);
         Quiesce();
     }
 
-    /// <summary>Asks a node for a change; null, or why it was refused.</summary>
+    /// <summary>Requests a quorum change on a node and waits for the result. Returns null on success, or the reason for the refusal.</summary>
     public string? Ask(int id, QuorumChange change)
     {
         var node = Nodes[id - 1];
@@ -178,7 +178,7 @@ internal sealed class HistoryWorld
         return node.Done[(ulong)node.Asked];
     }
 
-    /// <summary>All running nodes have read their files again, and the witness has everything on its disk that they know.</summary>
+    /// <summary>Reloads the configuration file on all running nodes, then simulates that the witness has persisted their voting configuration numbers.</summary>
     public void ReadFiles()
     {
         foreach (var node in Running) node.Read(_options(node.Id));
@@ -187,10 +187,10 @@ internal sealed class HistoryWorld
         Quiesce();
     }
 
-    /// <summary>The witness gives its votes to the ring of a node.</summary>
-    /// <param name="id">Who is told.</param>
-    /// <param name="number">Of the grant.</param>
-    /// <param name="elsewhere">Of the newest one to a ring without that node; null: the witness does not know.</param>
+    /// <summary>Simulates that the witness grants its votes to a node's ring.</summary>
+    /// <param name="id">The id of the node that receives the grant.</param>
+    /// <param name="number">The grant number.</param>
+    /// <param name="elsewhere">The number of the latest grant to a ring without that node, or null if the witness does not know it.</param>
     public void Grant(int id, ulong number, ulong? elsewhere = null)
     {
         var node = Nodes[id - 1];
@@ -198,26 +198,26 @@ internal sealed class HistoryWorld
         Quiesce();
     }
 
-    /// <summary>I32: in one place of the order every member has the same verdict.</summary>
+    /// <summary>Checks I32: all members have the same quorum state at the same log position.</summary>
     public void CheckAgreement(HistoryNode node)
     {
         var state = node.Core!.State;
         if (node.Log is not { } log || state.IsSynchronizing || node.IsInTransition || state.View?.Id.Ring != log.Id) return;
-        var verdict = $"{state.IsQuorate} {state.Votes}/{state.Needed}/{state.Expected} epoch {state.Epoch}: {state.Reason} [{string.Join(' ', state.Flags)}] {string.Join(',', state.Members)}, rules {state.ProtocolVersion} {state.IsProtocolUpgradePending} without {string.Join(',', state.Outdated)}";
+        var verdict = $"{state.IsQuorate} {state.Votes}/{state.Needed}/{state.Expected} epoch {state.Epoch}: {state.Reason} [{string.Join(' ', state.Flags)}] {string.Join(',', state.Members)}, protocol version {state.ProtocolVersion} {state.IsProtocolUpgradePending} without {string.Join(',', state.Outdated)}";
         if (_verdicts.TryAdd((log.Id, node.Delivered), verdict)) return;
         var other = _verdicts[(log.Id, node.Delivered)];
-        if (other != verdict) Break($"I32: in ring {log.Id} at place {node.Delivered} node {node.Id} says '{verdict}', another '{other}'");
+        if (other != verdict) Break($"I32: in ring {log.Id} at position {node.Delivered}, node {node.Id} reports '{verdict}' but another node reported '{other}'");
     }
 
-    /// <summary>I30: a primary view has a member that was in the one before. And the rules never get older by which all members of a primary view have gone.</summary>
+    /// <summary>Checks I30: each primary view shares a member with the previous one. Also checks that the protocol version never drops below one that all members of a primary view have used.</summary>
     public void OnChanged(HistoryNode node, QuorumState state)
     {
         Note($"{node.Id}: {(state.IsQuorate ? "quorate" : "not quorate")} {(state.IsSynchronizing ? "(synchronizing) " : "")}view {state.View?.Id} epoch {state.Epoch} {state.Reason}");
         if (state is { IsQuorate: true, IsSynchronizing: false, IsProtocolUpgradePending: false })
         {
-            if (node.Log is { } log && log.Members.All(static member => member.HadNoRecord)) _rulesInForce = Math.Min(_rulesInForce, state.ProtocolVersion);   // everybody who counted has forgotten it: that is a new cluster
-            if (ChecksUniqueness && state.ProtocolVersion < _rulesInForce) Break($"node {node.Id} decides by rules {state.ProtocolVersion}, after others went by {_rulesInForce}");
-            if (state.Outdated.Contains(node.Id)) Break($"node {node.Id} decides by rules that it does not know");
+            if (node.Log is { } log && log.Members.All(static member => member.HadNoRecord)) _rulesInForce = Math.Min(_rulesInForce, state.ProtocolVersion);   // all members started without saved state, so this is a new cluster
+            if (ChecksUniqueness && state.ProtocolVersion < _rulesInForce) Break($"node {node.Id} uses protocol version {state.ProtocolVersion} after a primary view used version {_rulesInForce}");
+            if (state.Outdated.Contains(node.Id)) Break($"node {node.Id} decides quorum under a protocol version that it does not support");
             if (!_rulesShown.TryGetValue((state.View!.Id.Ring, state.ProtocolVersion), out var shown)) _rulesShown[(state.View.Id.Ring, state.ProtocolVersion)] = shown = [];
             shown.Add(node.Id);
             if (state.View.Members.All(member => shown.Contains(member.Node))) _rulesInForce = Math.Max(_rulesInForce, state.ProtocolVersion);
@@ -227,9 +227,9 @@ internal sealed class HistoryWorld
         Primaries++;
         NodeId[] members = [.. view.Members.Select(member => member.Node)];
 
-        // With a witness it is the witness that was in both.
+        // With a witness, the two views may share only the witness.
         if (ChecksUniqueness && !HasWitness && _lastPrimaryNodes.Length > 0 && !members.Intersect(_lastPrimaryNodes).Any())
-            Break($"I30: the primary {string.Join(',', members)} has no member of the one before, {string.Join(',', _lastPrimaryNodes)}");
+            Break($"I30: the primary view {string.Join(',', members)} shares no member with the previous one, {string.Join(',', _lastPrimaryNodes)}");
         _lastPrimaryNodes = members;
     }
 
@@ -241,13 +241,12 @@ internal sealed class HistoryWorld
         {
             if (!node.Core!.State.IsQuorate) continue;
             if (_lastPrimary.Length > 0 && !_lastPrimary.Intersect(node.Log!.Members).Any())
-                Break($"I29: quorate are {string.Join(',', _lastPrimary.Select(n => n.Id))} and {string.Join(',', node.Log!.Members.Select(n => n.Id))}");
+                Break($"I29: two disjoint partitions are quorate: {string.Join(',', _lastPrimary.Select(n => n.Id))} and {string.Join(',', node.Log!.Members.Select(n => n.Id))}");
             _lastPrimary = node.Log!.Members;
         }
     }
 
-    /// <summary>The witness gives its votes to one ring, and to another only when nobody counts them any more, nor will when late messages arrive: its leases are longer than that. It keeps the newest
-    /// number of terms that a node has on its disk, and gives no votes to a ring that knows only older ones.</summary>
+    /// <summary>Simulates the witness. It grants its votes to one ring, and to another only when no node counts them or could count them after late messages arrive, because real leases outlast such delays. It tracks the highest voting configuration number that a node has persisted and refuses rings that know only lower ones.</summary>
     private void AskWitness()
     {
         foreach (var node in Running.Where(node => node.Next is null))

@@ -3,7 +3,7 @@ using Membership.Totem;
 
 namespace Membership.Quorum.Tests;
 
-/// <summary>When the members of a primary view may act while nobody outside it can (I31).</summary>
+/// <summary>Tests the period in which the members of a primary view may act exclusively, because no node outside the view can still hold a lease (I31).</summary>
 public sealed class LeaseTests
 {
     private static readonly TimeSpan Lease = TimeSpan.FromMilliseconds(2200);
@@ -18,7 +18,7 @@ public sealed class LeaseTests
         return world;
     }
 
-    /// <summary>Returns when the verdicts were there.</summary>
+    /// <summary>Partitions the nodes into these views and returns the time at which their quorum states were decided.</summary>
     private static Instant Views(HistoryWorld world, params int[][] sides)
     {
         world.Split([.. sides.Select(side => side.Select(id => world.Nodes[id - 1]).ToArray())]);
@@ -151,7 +151,7 @@ public sealed class LeaseTests
     public void One_of_two_nodes_alone_is_quorate_and_at_no_time_exclusive()
     {
         var world = World(2, o => o with { Mode = QuorumMode.TwoNode });
-        world.ChecksUniqueness = false; // a cut leaves both quorate, as documented
+        world.ChecksUniqueness = false; // in two-node mode a partition leaves both nodes quorate, as documented
         Views(world, [1, 2]);
         Assert.NotNull(LeaseOf(world, 1));
 
@@ -211,7 +211,7 @@ public sealed class LeaseTests
         node.Core.OnWitness(world.Now, null, node);
         while (isHeard && world.Nodes.Any(static each => each.Order() | each.Deliver()))
         {
-            // No time passes.
+            // Delivers the withdrawal without advancing time.
         }
 
         node.Core.OnTick(world.Now + TimeSpan.FromMinutes(1), node);
@@ -231,11 +231,11 @@ public sealed class LeaseTests
             foreach (var node in world.Nodes) _ = node.Order() | node.EndWrite() | node.Deliver();
         }
 
-        // Node 3 may have been cut off before it heard of the change, and holds by the rules it knows.
+        // Node 3 may have been partitioned before it learned of the change, and then still uses the longer lease.
         var at = Views(world, [1, 2], [3]);
         Assert.Equal(at + Delay, LeaseOf(world, 1)!.ExclusiveFrom);
 
-        at = Views(world, [1, 2, 3]);   // the time that passes between two views is longer than any lease
+        at = Views(world, [1, 2, 3]);   // the simulated time between two views is longer than any lease
         Assert.Equal(at + shorter + (shorter / QuorumOptions.ClockDriftDivisor), LeaseOf(world, 3)!.ExclusiveFrom);
     }
 

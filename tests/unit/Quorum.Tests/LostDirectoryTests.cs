@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Quorum.Tests;
 
-/// <summary>Nodes lose their state directories while the cluster changes, and get the file that is in force. Nobody counts by what he forgot.</summary>
+/// <summary>Tests nodes that lose their state directories while the cluster changes and then get the active configuration file. Lost state must not allow a second quorate partition.</summary>
 public sealed class LostDirectoryTests
 {
     private static readonly QuorumOptions Pair = Of(1, 2) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1, WitnessName = "witness" };
@@ -36,9 +36,9 @@ public sealed class LostDirectoryTests
         Stop(world, losesDisk: true, 2);
         world.Views([3, 4, 5]);
         Start(world, 1, 2);
-        world.Views([1, 2], [3, 4, 5]);   // two quorate sides would be a broken promise
+        world.Views([1, 2], [3, 4, 5]);   // the simulation throws if both partitions are quorate
 
-        // What an operator has written down there does not make a node remember that has forgotten.
+        // Persisting an operator's override must not make a node that lost its state count as if it still had it.
         Assert.Null(world.Ask(1, new QuorumChange.SetExpected(3)));
         Stop(world, losesDisk: false, 2);
         Start(world, 2);
@@ -76,7 +76,7 @@ public sealed class LostDirectoryTests
         Assert.Equal([4, 5, 6, 7], Quorate(world));
     }
 
-    /// <summary>The ordinary twin: nothing has grown, and both nodes are here.</summary>
+    /// <summary>The ordinary counterpart of the cases above: the cluster has not grown, and both nodes are present.</summary>
     [Fact]
     public void A_pair_goes_on_by_itself_after_one_lost_its_directory()
     {
@@ -103,7 +103,7 @@ public sealed class LostDirectoryTests
         world.Views([1, 2]);
 
         Assert.Empty(Quorate(world));
-        Assert.Equal("nothing is in force here yet, because this side has never had quorum; the file of node 2 names node 3, which is not here", world.Nodes[0].Core!.Configuration.WaitReason);
+        Assert.Equal("no configuration is active yet, because this partition has never had quorum; the file of node 2 lists node 3, which is missing", world.Nodes[0].Core!.Configuration.WaitReason);
 
         files[2] = Of(1, 2);
         world.ReadFiles();
@@ -114,10 +114,10 @@ public sealed class LostDirectoryTests
         Start(world, 2);
         world.Views([1, 2]);
         Assert.Empty(Quorate(world));
-        Assert.Equal("node 2 has no record of the cluster, and counts when everybody is here whom a file names; the file of node 2 names node 3, which is not here", world.Nodes[0].Core!.Configuration.WaitReason);
+        Assert.Equal("node 2 has no saved cluster state, so its votes count only when every node listed in any configuration file is present; the file of node 2 lists node 3, which is missing", world.Nodes[0].Core!.Configuration.WaitReason);
     }
 
-    /// <summary>On a node alone the expected votes were lowered by too little, and the others are back before that is corrected.</summary>
+    /// <summary>An operator lowers the expected votes of an isolated node by too little, and the other nodes return before this is corrected.</summary>
     [Fact]
     public void A_slip_with_the_expected_votes_is_over_when_all_nodes_are_here()
     {

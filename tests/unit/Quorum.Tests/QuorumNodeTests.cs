@@ -3,14 +3,14 @@ using Membership.Totem;
 
 namespace Membership.Quorum.Tests;
 
-/// <summary>What one cluster of quorum nodes does, step by step.</summary>
+/// <summary>Tests the behaviour of a cluster of quorum nodes in scripted scenarios.</summary>
 public sealed class QuorumNodeTests
 {
     private static readonly NodeId One = new(1);
     private static readonly NodeId Two = new(2);
     private static readonly NodeId Three = new(3);
 
-    /// <summary>A cluster that ran before: its nodes remember it, and have just started.</summary>
+    /// <summary>Creates a bootstrapped cluster whose nodes have just restarted with their saved state.</summary>
     private static HistoryWorld World(int nodes, Func<QuorumOptions, QuorumOptions>? change = null)
     {
         var world = Strangers(nodes, change);
@@ -18,7 +18,7 @@ public sealed class QuorumNodeTests
         return world;
     }
 
-    /// <summary>Nodes that start for the first time.</summary>
+    /// <summary>Creates a cluster whose nodes start for the first time, without saved state.</summary>
     private static HistoryWorld Strangers(int nodes, Func<QuorumOptions, QuorumOptions>? change = null)
     {
         var voters = Enumerable.Range(1, nodes).Select(i => new Voter(new NodeId((ushort)i), 1)).ToList();
@@ -90,13 +90,13 @@ public sealed class QuorumNodeTests
         var world = World(5);
         Views(world, [1, 2, 3], [4], [5]);
 
-        // Node 1 leaves its majority and meets node 4: two of five votes. Node 5 meets 2 and 3.
+        // Node 1 leaves its majority and joins node 4, which makes two of five votes. Node 5 joins nodes 2 and 3.
         world.Split([[world.Nodes[0], world.Nodes[3]], [world.Nodes[1], world.Nodes[2], world.Nodes[4]]]);
         foreach (var node in world.Nodes) node.Install();
 
         Assert.False(State(world, 1).IsQuorate);
         Assert.True(State(world, 1).IsSynchronizing);
-        Assert.True(State(world, 2).IsQuorate, "three of five: what it was stays until the reports are complete");
+        Assert.True(State(world, 2).IsQuorate, "with three of five votes, node 2 should stay quorate until all reports have arrived");
         Assert.False(State(world, 5).IsQuorate);
         world.Quiesce();
         Assert.Equal((false, true, true), (State(world, 1).IsQuorate, State(world, 2).IsQuorate, State(world, 5).IsQuorate));
@@ -173,7 +173,7 @@ public sealed class QuorumNodeTests
     public void In_two_node_mode_one_goes_on_alone_and_a_restarted_one_waits()
     {
         var world = World(2, o => o with { Mode = QuorumMode.TwoNode, WaitForAll = true });
-        world.ChecksUniqueness = false; // the exception of docs/operating/quorum.md
+        world.ChecksUniqueness = false; // two-node mode is the exception documented in docs/operating/quorum.md
         Views(world, [1, 2]);
         world.Stop(world.Nodes[0], losesDisk: false);
         Views(world, [2]);
@@ -189,7 +189,7 @@ public sealed class QuorumNodeTests
     public void A_node_that_starts_alone_goes_on_when_it_has_waited_long_enough_unless_it_knows_no_cluster()
     {
         var world = World(2, o => o with { Mode = QuorumMode.TwoNode, WaitForAll = true, StartWait = TimeSpan.FromHours(1) });
-        world.ChecksUniqueness = false; // the exception of docs/operating/quorum.md
+        world.ChecksUniqueness = false; // two-node mode is the exception documented in docs/operating/quorum.md
         Views(world, [1, 2]);
         foreach (var node in world.Nodes) world.Stop(node, losesDisk: node.Id.Value == 2);
         foreach (var node in world.Nodes) world.Start(node);
@@ -228,7 +228,7 @@ public sealed class QuorumNodeTests
         Assert.Equal(5UL, State(world, 1).Expected);   // 60 s have passed
 
         world.Quiesce();
-        Assert.Equal(3UL, State(world, 1).Expected);   // 120 s
+        Assert.Equal(3UL, State(world, 1).Expected);   // 120 s have passed
     }
 
     [Fact]
@@ -241,7 +241,7 @@ public sealed class QuorumNodeTests
         Views(world, [1, 2], [3, 4, 5]);
 
         Assert.Equal((true, false), (State(world, 1).IsQuorate, State(world, 3).IsQuorate));
-        Assert.Contains("nodes 4 and 5 are here and not counted", State(world, 3).Reason, StringComparison.Ordinal);
+        Assert.Contains("nodes 4 and 5 are present but not counted", State(world, 3).Reason, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -264,7 +264,7 @@ public sealed class QuorumNodeTests
         Assert.Null(world.Nodes[0].Done[1]);
     }
 
-    /// <summary>Everything that is under way happens, but no disk ends a write.</summary>
+    /// <summary>Orders and delivers all pending messages, but does not complete any disk write.</summary>
     private static void Settle(HistoryWorld world)
     {
         for (var isBusy = true; isBusy;)
@@ -286,7 +286,7 @@ public sealed class QuorumNodeTests
         Views(world, [1, 2], [3, 4, 5]);
 
         Assert.Equal((true, false), (State(world, 1).IsQuorate, State(world, 4).IsQuorate));
-        Assert.Contains("node 3 is here and not counted for having no record", State(world, 4).Reason, StringComparison.Ordinal);
+        Assert.Contains("node 3 is present but not counted (no saved cluster state)", State(world, 4).Reason, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -336,13 +336,13 @@ public sealed class QuorumNodeTests
         var world = World(5);
         Views(world, [1, 2, 3], [4, 5]);
 
-        Assert.Contains("below the 3", Ask(world, 1, new QuorumChange.SetExpected(2)), StringComparison.Ordinal);
-        Assert.Contains("cease to be quorate", Ask(world, 1, new QuorumChange.SetExpected(7)), StringComparison.Ordinal);
-        Assert.Contains("cease to be quorate", Ask(world, 1, new QuorumChange.SetVotes(One, 0)), StringComparison.Ordinal);
+        Assert.Contains("lower than the 3", Ask(world, 1, new QuorumChange.SetExpected(2)), StringComparison.Ordinal);
+        Assert.Contains("would lose quorum", Ask(world, 1, new QuorumChange.SetExpected(7)), StringComparison.Ordinal);
+        Assert.Contains("would lose quorum", Ask(world, 1, new QuorumChange.SetVotes(One, 0)), StringComparison.Ordinal);
         Assert.Contains("not configured", Ask(world, 1, new QuorumChange.SetVotes(new NodeId(9), 1)), StringComparison.Ordinal);
-        Assert.Contains("more than", Ask(world, 1, new QuorumChange.SetVotes(One, ulong.MaxValue)), StringComparison.Ordinal);
-        Assert.Contains("more than", Ask(world, 1, new QuorumChange.SetExpected(ulong.MaxValue)), StringComparison.Ordinal);
-        Assert.Contains("where there is quorum", Ask(world, 4, new QuorumChange.SetVotes(One, 0)), StringComparison.Ordinal);
+        Assert.Contains("exceed the limit", Ask(world, 1, new QuorumChange.SetVotes(One, ulong.MaxValue)), StringComparison.Ordinal);
+        Assert.Contains("exceed the limit", Ask(world, 1, new QuorumChange.SetExpected(ulong.MaxValue)), StringComparison.Ordinal);
+        Assert.Contains("cannot be changed without quorum", Ask(world, 4, new QuorumChange.SetVotes(One, 0)), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -372,7 +372,7 @@ public sealed class QuorumNodeTests
         world.Nodes[0].Change(new QuorumChange.SetExpected(5));
         Views(world, [1, 2], [3, 4, 5]);
 
-        Assert.Contains("there is none now", world.Nodes[0].Done[1], StringComparison.Ordinal);
+        Assert.Contains("quorum was lost after this change was requested", world.Nodes[0].Done[1], StringComparison.Ordinal);
         Assert.False(State(world, 1).IsQuorate);
     }
 
@@ -411,13 +411,13 @@ public sealed class QuorumNodeTests
         var world = Strangers(3, o => o with { TrackExpectedVotes = true, Voters = o.Self == Three ? [new(One, 1)] : o.Voters });
         world.Split([[.. world.Nodes]]);
         foreach (var node in world.Nodes) node.Install();
-        while (world.Nodes.Any(static node => node.Order() || node.Deliver())) { }   // and no disk has written anything
+        while (world.Nodes.Any(static node => node.Order() || node.Deliver())) { }   // no disk write has completed yet
         Assert.True(State(world, 1).IsQuorate);
 
         Views(world, [1, 2], [3]);
 
         Assert.True(State(world, 1).IsQuorate, State(world, 1).Reason);
-        Assert.Equal(3UL, world.Nodes[0].Durable!.HighestExpected);   // it was in a primary view
+        Assert.Equal(3UL, world.Nodes[0].Durable!.HighestExpected);   // recorded, because the node was in a primary view
     }
 
     [Fact]
@@ -431,7 +431,7 @@ public sealed class QuorumNodeTests
         Assert.True(State(world, 1).IsQuorate);
 
         node.Change(new QuorumChange.SetVotes(One, 3));
-        while (node.Order() | node.Deliver()) { }   // pending, and not on the disk yet
+        while (node.Order() | node.Deliver()) { }   // the change is pending and not persisted yet
         node.Core.OnWitness(world.Now, null, node);
         while (node.Order() | node.Deliver()) { }
         Assert.False(State(world, 1).IsQuorate);
@@ -463,7 +463,7 @@ public sealed class QuorumNodeTests
         world.Quiesce();
         Assert.Equal(("b:1", 2UL), (world.Nodes[0].Core!.Configuration.Active.Options.WitnessName, State(world, 1).Votes));
 
-        world.Nodes[0].Core!.OnWitness(world.Now, null, world.Nodes[0]);   // its session is over
+        world.Nodes[0].Core!.OnWitness(world.Now, null, world.Nodes[0]);   // the session with the old witness ends
         Grant();
         Assert.Equal(3UL, State(world, 1).Votes);
     }
@@ -478,7 +478,7 @@ public sealed class QuorumNodeTests
             node.Core!.OnWitness(world.Now, new WitnessResponse(node.Core.State.View!.Id.Ring, true, grant, "chosen"), node);
             while (node.Order() | node.Deliver() | node.EndWrite()) { }
             node.Change(new QuorumChange.SetVotes(node.Id, 3));
-            while (node.Order() | node.Deliver() | node.EndWrite()) { }   // the witness never hears of it
+            while (node.Order() | node.Deliver() | node.EndWrite()) { }   // the witness never learns of the change
             node.Core.OnWitness(world.Now, null, node);
             while (node.Order() | node.Deliver() | node.EndWrite()) { }
         }
@@ -555,7 +555,7 @@ public sealed class QuorumNodeTests
         var world = Strangers(3);
 
         Views(world, [1, 2], [3]);
-        Assert.Equal("0 of 3 votes, need 2; node 3 is missing; nodes 1 and 2 are here and not counted for having no record of the cluster", State(world, 1).Reason);
+        Assert.Equal("0 of 3 votes, need 2; node 3 is missing; nodes 1 and 2 are present but not counted (no saved cluster state)", State(world, 1).Reason);
         Assert.Contains("no-record", State(world, 1).Flags);
 
         Assert.Null(Ask(world, 2, new QuorumChange.CancelWaitForAll()));
@@ -591,12 +591,12 @@ public sealed class QuorumNodeTests
         Views(world, [1], [2, 3]);
         Assert.Equal((true, false), (State(world, 1).IsQuorate, State(world, 2).IsQuorate));
 
-        // Only a node that has read the new file can meet the new ones.
+        // Node 1 can form a view with the new nodes only after it has read the new file.
         world.Nodes[0].Read(new QuorumOptions { Self = One, Voters = all });
         world.Quiesce();
         var waits = world.Nodes[0].Core!.Configuration;
         Assert.Equal((1, 1), (waits.Active.Options.Voters.Count, waits.Upcoming.Count));
-        Assert.Equal("all files here say the same; by them those who are here have no quorum: 1 of 3 votes, need 2; nodes 2 and 3 are missing", waits.WaitReason);
+        Assert.Equal("all members have the same new configuration file, but they would not have quorum under it: 1 of 3 votes, need 2; nodes 2 and 3 are missing", waits.WaitReason);
 
         Views(world, [1, 2, 3]);
         Assert.All(world.Nodes, node => Assert.Equal((true, 3, ""), (node.Core!.State.IsQuorate, node.Core.Configuration.Active.Options.Voters.Count, node.Core.Configuration.WaitReason)));
@@ -615,7 +615,7 @@ public sealed class QuorumNodeTests
         Assert.Equal(bytes, QuorumRecord.Decode(bytes)!.Encode());
         Assert.Equal(electorate, QuorumRecord.Decode(bytes)!.Voting.VoterSet);
         var taken = Enumerable.Range(0, bytes.Length).Where(length => QuorumRecord.Decode(bytes.AsSpan(0, length)) is not null);
-        Assert.Null(QuorumRecord.Decode(bytes.AsSpan(0, Assert.Single(taken)))!.Voting.VoterSet);   // as an older version wrote it
+        Assert.Null(QuorumRecord.Decode(bytes.AsSpan(0, Assert.Single(taken)))!.Voting.VoterSet);   // the only valid prefix is the older format, which has no voter set
         Assert.Null(QuorumRecord.Decode([.. bytes, 0]));
     }
 }

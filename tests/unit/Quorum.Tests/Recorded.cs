@@ -2,12 +2,12 @@ using System.Runtime.CompilerServices;
 
 namespace Membership.Tests;
 
-/// <summary>Bytes that another version wrote, a line each, beside the tests.</summary>
+/// <summary>Compares output with Recorded.txt, a golden file next to the tests that holds an older version's messages and records, one per line. REWRITE=1 regenerates the file.</summary>
 internal static class Recorded
 {
     public static void AreEqual(IReadOnlyList<string> said, [CallerFilePath] string test = "")
     {
-        var file = Path.Combine(Path.GetDirectoryName(test)!, "Recorded.txt");   // of a file
+        var file = Path.Combine(Path.GetDirectoryName(test)!, "Recorded.txt");   // a source file path always has a directory
         if (Environment.GetEnvironmentVariable("REWRITE") == "1") File.WriteAllLines(file, said);
         Assert.Equal(File.ReadAllLines(file), said);
     }

@@ -3,7 +3,7 @@ using Membership.Tests;
 
 namespace Membership.Quorum.Tests;
 
-/// <summary>Until newer rules are in force, every byte about quorum is the one that commit a2ae137 writes and reads. Its bytes are in Recorded.txt.</summary>
+/// <summary>Tests that, until a newer protocol version is active, quorum messages and records are byte-identical to those of commit a2ae137. The expected bytes are in Recorded.txt.</summary>
 public sealed class RecordedTests
 {
     [Fact]

@@ -1,6 +1,6 @@
 namespace Membership.Quorum.Tests;
 
-/// <summary>The number of the rules: it rises when every node knows the higher one, and who does not know the one in force has no part in decisions.</summary>
+/// <summary>Tests the cluster protocol version. It increases when every node supports the higher version, and a node that does not support the active version takes no part in decisions.</summary>
 public sealed class RulesNumberTests
 {
     [Fact]
@@ -25,7 +25,7 @@ public sealed class RulesNumberTests
         var world = World(upgraded: 3);
         world.Views([1, 2, 3]);
 
-        // An older version on a new disk: on its old one it would not start.
+        // The older release needs an empty state directory, because it would refuse to start with the existing one.
         world.Stop(world.Nodes[2], losesDisk: true);
         world.Nodes[2].KnowsRules = 0;
         world.Start(world.Nodes[2]);
@@ -35,7 +35,7 @@ public sealed class RulesNumberTests
         Assert.Equal((true, 2UL), (state.IsQuorate, state.Votes));
         Assert.Equal([new(3)], state.Outdated);
         Assert.False(state.HasUnawareMember);
-        Assert.Contains("node 3 is here and not counted for running an older version: upgrade it", state.Reason, StringComparison.Ordinal);
+        Assert.Contains("node 3 is present but not counted (older version, upgrade needed)", state.Reason, StringComparison.Ordinal);
         Assert.Equal((false, true), (world.Nodes[2].Core!.State.IsQuorate, world.Nodes[2].Core!.State.IsSynchronizing));
         world.Views([1], [2, 3]);
         Assert.False(world.Nodes[1].Core!.State.IsQuorate);
@@ -51,7 +51,7 @@ public sealed class RulesNumberTests
     public void The_others_know_of_a_node_that_stays_quorate_because_it_cannot_read_their_rules(uint knows, bool isUnaware)
     {
         var world = new HistoryWorld(1, 3, static self => new QuorumOptions { Self = self, Voters = self.Value == 3 ? [new(self, 1)] : [new(new(1), 1), new(new(2), 1)] });
-        world.ChecksUniqueness = false;   // node 3 is no voter of the others, and quorate until it meets them
+        world.ChecksUniqueness = false;   // node 3 is not in the others' voter set, and is quorate on its own until it joins them
         world.Nodes[2].KnowsRules = knows;
         foreach (var node in world.Nodes) world.Start(node);
         world.Views([1, 2], [3]);
@@ -88,7 +88,7 @@ public sealed class RulesNumberTests
 
         Assert.Equal(7u, world.Nodes[0].Core!.State.ProtocolVersion);
         Assert.False(world.Nodes[2].Core!.State.IsQuorate);
-        Assert.Equal("node 1 goes by newer rules (7) than this daemon knows (1): upgrade this one", world.Nodes[2].Core!.State.Reason);
+        Assert.Equal("node 1 uses protocol version 7, but this daemon supports only versions up to 1: upgrade this daemon", world.Nodes[2].Core!.State.Reason);
     }
 
     [Fact]
@@ -106,13 +106,12 @@ public sealed class RulesNumberTests
         Assert.True(newer.Encode().Length > (newer with { Voting = newer.Voting with { ProtocolVersion = 0 } }).Encode().Length);
     }
 
-    /// <summary>Three nodes that have met before, the first ones with a version that knows numbered rules.</summary>
     [Fact]
     public void Newer_rules_wait_where_the_cluster_would_cease_to_be_quorate_by_them()
     {
         var world = World(upgraded: 0, tieBreaker: TieBreakerKind.Lowest);
         world.Views([1, 2, 3]);
-        for (ushort node = 3; node > 0; node--) Assert.Null(world.Ask(1, new QuorumChange.SetVotes(new(node), 0)));   // by the first rules node 1 decides the even split of nothing
+        for (ushort node = 3; node > 0; node--) Assert.Null(world.Ask(1, new QuorumChange.SetVotes(new(node), 0)));   // in protocol version 0, tie-breaker node 1 keeps quorum even with 0 of 0 votes
 
         for (var node = 1; node <= 3; node++) Upgrade(world, node);
         world.Views([1, 2, 3]);
@@ -122,6 +121,7 @@ public sealed class RulesNumberTests
         Assert.All(world.Nodes, static node => Assert.Equal((true, QuorumOptions.NewestRules), (node.Core!.State.IsQuorate, node.Core.State.ProtocolVersion)));
     }
 
+    /// <summary>Creates a bootstrapped cluster of three nodes, of which the first <paramref name="upgraded"/> run a release that supports protocol versions.</summary>
     private static HistoryWorld World(int upgraded, uint newest = QuorumOptions.NewestRules, TieBreakerKind tieBreaker = TieBreakerKind.None)
     {
         Voter[] voters = [new(new(1), 1), new(new(2), 1), new(new(3), 1)];

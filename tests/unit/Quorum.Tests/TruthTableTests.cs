@@ -3,18 +3,18 @@ using Xunit.Abstractions;
 
 namespace Membership.Quorum.Tests;
 
-/// <summary>Every valid configuration of up to seven nodes, every way to fall apart: never two quorate sides, except where <see cref="MayHaveTwo"/> says so in words.</summary>
+/// <summary>Checks every partitioning of every valid configuration with up to seven nodes. Two partitions must never both be quorate, except in the cases that <see cref="MayHaveTwo"/> lists.</summary>
 public sealed class TruthTableTests(ITestOutputHelper output)
 {
     private const int NodesMax = 7;
 
-    /// <summary>Two partitions after each other multiply; the rule does not depend on the number of nodes beyond this.</summary>
+    /// <summary>The node limit for tests with two consecutive splits, whose cases multiply. Beyond this size, the rule does not depend on the number of nodes.</summary>
     private const int NodesMaxTwice = 5;
 
-    /// <summary>The exceptions, all of them.</summary>
+    /// <summary>Returns why a configuration may have two quorate partitions, or null if it must not. This is the complete list of exceptions.</summary>
     private static string? MayHaveTwo(QuorumOptions options) => options.Mode switch
     {
-        QuorumMode.TwoNode => "two-node: each of the two nodes is quorate alone; fencing has to keep one of them from acting",
+        QuorumMode.TwoNode => "two-node: each node is quorate on its own, and only fencing prevents split brain",
         _ => null,
     };
 
@@ -29,7 +29,7 @@ public sealed class TruthTableTests(ITestOutputHelper output)
                 questions += CheckSides(options, sides, _ => record, waits: false, fresh: false);
         }
 
-        output.WriteLine($"{questions} questions");
+        output.WriteLine($"{questions} partitions checked");
         Assert.True(questions > 100_000);
     }
 
@@ -54,7 +54,7 @@ public sealed class TruthTableTests(ITestOutputHelper output)
             {
                 foreach (var primary in first.Where(side => Ask(options, side, _ => all, false, false, false).IsQuorate))
                 {
-                    // The primary gave up, or saw leave, all others; each of its members knows, nobody else does.
+                    // The primary partition has excluded all other nodes or seen them leave. Only its own members know this.
                     var changed = Known(options, new VotingConfiguration(1, [], Others(options, primary), 0, []), primary);
                     foreach (var second in Partitions(options.Voters.Count))
                         questions += CheckSides(options, second, node => primary.Contains(node) ? changed : all, waits: false, fresh: false);
@@ -62,7 +62,7 @@ public sealed class TruthTableTests(ITestOutputHelper output)
             }
         }
 
-        output.WriteLine($"{questions} questions");
+        output.WriteLine($"{questions} partitions checked");
         Assert.True(questions > 10_000);
     }
 
@@ -76,7 +76,7 @@ public sealed class TruthTableTests(ITestOutputHelper output)
             {
                 foreach (var primary in first.Where(side => Ask(options, side, _ => all, false, false, false).IsQuorate))
                 {
-                    // Committed at the first member only; all of the primary have it pending, as the agreement demands.
+                    // The change is committed only on the first member. The other members of the primary partition have it pending, as joint consensus requires.
                     var terms = Known(options, new VotingConfiguration(1, [], Others(options, primary), 0, []), primary).Voting;
                     var pending = all with { Pending = [terms] };
                     var committed = all with { Voting = terms };
@@ -140,7 +140,7 @@ public sealed class TruthTableTests(ITestOutputHelper output)
 
     private static long CheckSides(QuorumOptions options, IReadOnlyList<NodeId[]> sides, Func<NodeId, QuorumRecord> knows, bool waits, bool fresh)
     {
-        // The witness, which is one, may have chosen any one side, or none.
+        // The single witness may have granted its votes to any one partition, or to none.
         for (var chosen = -1; chosen < (options.Witness == WitnessAlgorithm.None ? 0 : sides.Count); chosen++)
         {
             var quorate = 0;
@@ -150,7 +150,7 @@ public sealed class TruthTableTests(ITestOutputHelper output)
             }
 
             if (quorate > 1 && MayHaveTwo(options) is null)
-                Assert.Fail($"{quorate} quorate sides: {Show(options)} sides {string.Join(" | ", sides.Select(side => string.Join(',', side)))} witness with {chosen}");
+                Assert.Fail($"{quorate} quorate partitions: {Show(options)} partitions {string.Join(" | ", sides.Select(side => string.Join(',', side)))} witness with {chosen}");
         }
 
         return sides.Count;
@@ -178,13 +178,13 @@ public sealed class TruthTableTests(ITestOutputHelper output)
         Mode: QuorumMode.Majority, TieBreaker: TieBreakerKind.None, Witness: WitnessAlgorithm.None, ExpectedVotes: null
     };
 
-    /// <summary>The members whose votes count may change while running without an operator.</summary>
+    /// <summary>Returns whether the set of nodes whose votes count can change at runtime without an operator.</summary>
     private static bool IsDynamic(QuorumOptions options) => options.Mode == QuorumMode.LastManStanding || options.AllowDownscale || options.TieBreaker != TieBreakerKind.None;
 
     private static string Show(QuorumOptions o) =>
         $"{o.Mode} votes {string.Join(',', o.Voters.Select(v => v.Votes))} wait {o.WaitForAll} tie {o.TieBreaker} downscale {o.AllowDownscale} expected {o.ExpectedVotes} witness {o.Witness} {o.WitnessVotes}";
 
-    /// <summary>Every combination that the validator lets through.</summary>
+    /// <summary>Enumerates every combination of quorum options that the validator accepts.</summary>
     internal static IEnumerable<QuorumOptions> Configurations(int nodesMax)
     {
         (bool Waits, bool Downscale, bool Raised)[] rests = [(false, false, false), (true, false, false), (false, true, false), (true, true, false), (false, false, true)];
@@ -232,7 +232,7 @@ public sealed class TruthTableTests(ITestOutputHelper output)
 
     private static readonly Dictionary<int, List<NodeId[][]>> AllPartitions = [];
 
-    /// <summary>Every way in which nodes 1 to <paramref name="nodes"/> fall apart into sides.</summary>
+    /// <summary>Enumerates all ways to split nodes 1 to <paramref name="nodes"/> into partitions.</summary>
     private static List<NodeId[][]> Partitions(int nodes)
     {
         lock (AllPartitions)

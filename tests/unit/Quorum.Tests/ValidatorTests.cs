@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Quorum.Tests;
 
-/// <summary>Contradictions are named with the key and the remedy.</summary>
+/// <summary>Tests that contradictory quorum settings are reported with the configuration key and a remedy.</summary>
 public sealed class ValidatorTests
 {
     private static QuorumOptions Options(int nodes) => new()
@@ -27,7 +27,7 @@ public sealed class ValidatorTests
         { "witness alone is quorum", "quorum.witness.votes" },
         { "no votes", "quorum" },
         { "too many votes", "quorum" },
-        { "list names a stranger", "quorum.tie_breaker" },
+        { "tie-breaker lists an unknown node", "quorum.tie_breaker" },
     };
 
     [Theory]

@@ -3,10 +3,10 @@ using System.Runtime.InteropServices;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>A pipe with a name, to wait for other processes without a clock: opening it waits for the other side, and its end is seen once every process that inherited it is gone.</summary>
+/// <summary>A named pipe that lets a test wait for other processes without polling. Opening it blocks until the other end is opened, and a reader sees end of file once every process that inherited the pipe has exited.</summary>
 internal sealed partial class Fifo
 {
-    /// <summary>A process that has not got there by then is not going to.</summary>
+    /// <summary>How long to wait for another process to open the pipe before the test fails.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     public Fifo(string path)
@@ -17,13 +17,13 @@ internal sealed partial class Fifo
 
     public string Path { get; }
 
-    /// <summary>Opens it for reading once somebody has opened it for writing.</summary>
+    /// <summary>Opens the pipe for reading. Completes once the other end is open for writing.</summary>
     public Task<StreamReader> ReadAsync() => OpenAsync(() => new StreamReader(Path));
 
-    /// <summary>Opens it for writing once somebody has opened it for reading.</summary>
+    /// <summary>Opens the pipe for writing. Completes once the other end is open for reading.</summary>
     public Task<StreamWriter> WriteAsync() => OpenAsync(() => new StreamWriter(new FileStream(Path, FileMode.Open, FileAccess.Write)));
 
-    // On a thread of its own, which stands still until then.
+    // Uses a dedicated thread, because open blocks until the other end is opened.
     private static Task<T> OpenAsync<T>(Func<T> open) => Task.Factory.StartNew(open, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).WaitAsync(Patience);
 
     [LibraryImport("libc", EntryPoint = "mkfifo", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]

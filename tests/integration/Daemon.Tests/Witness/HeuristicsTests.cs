@@ -5,7 +5,7 @@ using Membership.Daemon.Witness.Client;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>The commands that judge whether a node is fit for the witness's votes: real programs, their exit codes, time limits and children.</summary>
+/// <summary>Tests the witness heuristics, the health check commands that rate a node for the witness's votes. Runs real programs and checks exit codes, timeouts and child processes.</summary>
 [Collection(AloneCollection.Name)]
 public sealed class HeuristicsTests : IDisposable
 {
@@ -22,8 +22,8 @@ public sealed class HeuristicsTests : IDisposable
     }
 
     [Theory]
-    [InlineData("exit 3", "ended with exit code 3")]
-    [InlineData("kill -9 $$", "ended with exit code 137")]
+    [InlineData("exit 3", "exited with code 3")]
+    [InlineData("kill -9 $$", "exited with code 137")]
     public async Task The_first_command_that_does_not_is_named_with_its_exit_code(string script, string outcome)
     {
         var failed = await RunAsync(Patience, ["/bin/true"], ["/bin/sh", "-c", script], ["/bin/false"]);
@@ -58,9 +58,9 @@ public sealed class HeuristicsTests : IDisposable
         time.Pass(TimeSpan.FromTicks(1));
         var failed = await running.WaitAsync(Patience);
 
-        Assert.EndsWith("did not end within 500ms and was killed", failed?.Outcome, StringComparison.Ordinal);
+        Assert.EndsWith("timed out after 500ms and was killed", failed?.Outcome, StringComparison.Ordinal);
         Assert.Equal(2, processes?.Split(' ').Length);
-        Assert.Equal("", await reader.ReadToEndAsync().WaitAsync(Patience));   // its end: both are gone
+        Assert.Equal("", await reader.ReadToEndAsync().WaitAsync(Patience));   // end of file: both processes have exited
     }
 
     [Fact]
@@ -74,7 +74,7 @@ public sealed class HeuristicsTests : IDisposable
 
         foreach (var (here, _) in all)
         {
-            using var reader = await here.ReadAsync();   // all of them are there before any may go on
+            using var reader = await here.ReadAsync();   // all commands have started before any is allowed to finish
             Assert.Equal("here", await reader.ReadLineAsync().WaitAsync(Patience));
         }
         Assert.False(running.IsCompleted);
@@ -106,10 +106,10 @@ public sealed class HeuristicsTests : IDisposable
         await stop.CancelAsync();
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running.WaitAsync(Patience));
-        Assert.Equal("", await reader.ReadToEndAsync().WaitAsync(Patience));   // its end: it is gone
+        Assert.Equal("", await reader.ReadToEndAsync().WaitAsync(Patience));   // end of file: the process has exited
     }
 
-    /// <summary>Stands for a disk that does not answer: whoever starts a program from it waits in the kernel.</summary>
+    /// <summary>Simulates an unresponsive disk, on which starting a program blocks in the kernel.</summary>
     [Fact]
     public async Task A_program_whose_disk_does_not_answer_is_given_up_and_not_started_beside_itself()
     {

@@ -5,7 +5,7 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>Short ways to write rings, reports and pictures.</summary>
+/// <summary>Shorthand factories for the ring ids, node reports and witness snapshots that the witness tests use.</summary>
 internal static class Reports
 {
     public static readonly TimeSpan Settle = TimeSpan.FromSeconds(2);
@@ -14,7 +14,7 @@ internal static class Reports
 
     public static Instant At(double seconds) => new((long)(seconds * 1e9));
 
-    /// <summary>A ring named by its sequence and members; a member is node * 10 + start, so 11 is node 1 in its first start, 12 in its second.</summary>
+    /// <summary>Creates a ring id from a sequence number and members. A member is written as node id * 10 + incarnation, so 11 is node 1 in its first incarnation and 12 is node 1 in its second.</summary>
     public static RingId RingOf(ulong sequence, params int[] members) => new(new NodeId((ushort)(members[0] / 10)), sequence, (ulong)members[0]);
 
     public static WeightedMember[] Members(params int[] members) => [.. members.Select(member => new WeightedMember(new NodeId((ushort)(member / 10)), (ulong)member, 1))];
@@ -24,7 +24,7 @@ internal static class Reports
     public static NodeReport Of(int member, RingId ring, int total, params int[] members) => new(
         new NodeId((ushort)(member / 10)), (ulong)member, ring, Members(members), (ulong)total, true, 7, HeuristicsResult.None, At(0));
 
-    /// <summary>Every member of each part reports it.</summary>
+    /// <summary>Creates one report per member of each partition, describing that member's partition.</summary>
     public static IEnumerable<NodeReport> All(int total, ulong sequence, params int[][] parts) =>
         parts.SelectMany((part, index) => part.Select(member => Of(member, RingOf(sequence + (ulong)index, part), total, part)));
 

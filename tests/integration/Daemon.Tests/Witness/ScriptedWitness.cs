@@ -10,7 +10,7 @@ using Membership.V1;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>A witness on loopback that answers every report as the test says, at once, and keeps what it was told.</summary>
+/// <summary>A fake witness on loopback. Responds to every report immediately with the values that the test has set, and records the requests it receives.</summary>
 internal sealed class ScriptedWitness : WitnessService.WitnessServiceBase, IAsyncDisposable
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
@@ -24,7 +24,7 @@ internal sealed class ScriptedWitness : WitnessService.WitnessServiceBase, IAsyn
 
     public int Port => new Uri(_server!.Addresses.Single()).Port; // set by StartAsync
 
-    /// <summary>Starts one with a certificate of the authority, which also vouches for node n1 of cluster web: n1.pem beside it.</summary>
+    /// <summary>Starts a fake witness with a certificate from the given CA. Also writes n1.pem, the certificate of node n1 in cluster web, to the same folder.</summary>
     public static async Task<ScriptedWitness> StartAsync(TestAuthority authority, string folder)
     {
         authority.WriteAuthority(Path.Combine(folder, "ca.pem"));
@@ -41,7 +41,7 @@ internal sealed class ScriptedWitness : WitnessService.WitnessServiceBase, IAsyn
         return witness;
     }
 
-    /// <summary>The next thing it hears that is not a report like those before; fails when nothing comes.</summary>
+    /// <summary>Returns the next received request that matches the predicate, skipping the others. Fails on timeout.</summary>
     public async Task<WitnessRequest> NextAsync(Func<WitnessRequest, bool> isWanted)
     {
         using var limit = new CancellationTokenSource(Limit);
@@ -68,7 +68,7 @@ internal sealed class ScriptedWitness : WitnessService.WitnessServiceBase, IAsyn
         }
         catch (Exception over) when (over is OperationCanceledException or IOException)
         {
-            // The node has given the session up.
+            // The node has closed the session.
         }
     }
 

@@ -6,7 +6,7 @@ using static Membership.Daemon.Tests.Witness.Reports;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>The witness's side of leases and epochs, step by step.</summary>
+/// <summary>Tests step by step how the witness manages the leases and grant epochs of one cluster.</summary>
 public class WitnessClusterTests
 {
     private const double Lease = 6;
@@ -69,10 +69,10 @@ public class WitnessClusterTests
         var cluster = new WitnessCluster(At(0), null);
         Join(cluster, 20, session: 1, 11);
         Join(cluster, 20, session: 2, 21);
-        Assert.Equal((1UL, (ulong?)null), Told(Ask(cluster, 20, 1, 1, 4, 11, 21)));   // it may have lost its disk
+        Assert.Equal((1UL, (ulong?)null), Told(Ask(cluster, 20, 1, 1, 4, 11, 21)));   // unknown, because the witness may have lost its saved state
         Assert.Equal((2UL, (ulong?)0), Told(Ask(cluster, 21, 1, 2, 5, 11)));
 
-        // Node 2 has not had it since.
+        // Node 2 has not been part of a grant since then.
         cluster.Disconnect(1);
         Assert.Null(cluster.Report(At(22), 2, 1, Of(21, RingOf(6, 21), 2, 21), 0));
         cluster.Evaluate(At(22), out _);
@@ -84,7 +84,7 @@ public class WitnessClusterTests
         Join(again, 20, session: 1, 11);
         Assert.Equal((4UL, (ulong?)3), Told(Ask(again, 20, 1, 1, 7, 11)));
 
-        // Who has the votes by a first grant, or by that of an older witness, which wrote no such numbers, hears of none before it.
+        // After a first grant, or a grant saved by an older witness that did not record these numbers, the response names no earlier grant.
         again = new WitnessCluster(At(0), new GrantRecord(7, RingOf(8, 21), Identities(21), TimeSpan.FromSeconds(Hold)));
         Join(again, 20, session: 1, 11);
         Join(again, 20, session: 2, 21);
@@ -181,7 +181,7 @@ public class WitnessClusterTests
     [Fact]
     public void All_members_of_the_ring_that_wins_get_the_same_answer_whoever_the_tie_breaker_names()
     {
-        // Older witnesses asked whether the asking node itself was the tie-breaker's, and refused its mates.
+        // Older witnesses checked whether the requesting node itself was the tie-breaker node, and refused the other members of its ring.
         var cluster = new WitnessCluster(At(0), null);
         foreach (var member in new[] { 11, 21, 31, 41 })
             Assert.Null(cluster.Connect(At(20), (ulong)member, Hello(member) with { Algorithm = WitnessAlgorithm.LastManStanding, TieBreaker = new WitnessTieBreaker(TieBreakerKind.List, [new NodeId(3)]) }));
@@ -210,7 +210,7 @@ public class WitnessClusterTests
 
         Assert.Null(cluster.Connect(At(20), 1, Numbered(11)));
         Assert.Null(cluster.Connect(At(20), 2, Numbered(21) with { Digest = "other" }));
-        Assert.NotNull(cluster.Connect(At(20), 3, Hello(31)));   // an older daemon, whose configuration is that of node 1 only
+        Assert.NotNull(cluster.Connect(At(20), 3, Hello(31)));   // an older daemon, whose configuration matches only that of node 1
         Assert.NotNull(cluster.Connect(At(20), 4, Hello(41) with { Digest = "other" }));
     }
 
@@ -224,8 +224,8 @@ public class WitnessClusterTests
         var before = AskKnowing(cluster, 30, 2, 1, 12, terms: 4, 21);
         var after = AskKnowing(cluster, 31, 2, 2, 12, terms: 6, 21);
 
-        Assert.Equal((Verdict.Refused, 5UL), (before.Verdict, before.VotingNumber));   // the number is told, so that an operator's override can go beyond it
-        Assert.Contains("older configuration", before.Reason, StringComparison.Ordinal);
+        Assert.Equal((Verdict.Refused, 5UL), (before.Verdict, before.VotingNumber));   // the response carries the number, so that an operator's override can use a higher one
+        Assert.Contains("outdated configuration", before.Reason, StringComparison.Ordinal);
         Assert.Equal((Verdict.Granted, 6UL), (after.Verdict, after.VotingNumber));
     }
 
@@ -266,7 +266,7 @@ public class WitnessClusterTests
 
         Assert.Equal(Verdict.Refused, AskKnowing(cluster, Hold + 1, 2, 1, 12, terms: 4, 21).Verdict);
 
-        // What it wrote names nobody who had the votes, so that after another start the past is as unknown as before.
+        // The saved record names no grant holder, so after another restart the witness must again wait for unknown earlier grants to expire.
         var again = new WitnessCluster(At(0), record);
         Assert.Null(again.Connect(At(Hold - 1), 1, Numbered(11)));
         Assert.Equal(Verdict.Wait, AskKnowing(again, Hold - 1, 1, 1, 8, terms: 5, 11).Verdict);
@@ -307,7 +307,7 @@ public class WitnessClusterTests
         Assert.Null(cluster.Connect(At(100), 1, slow));
         Assert.Equal(TimeSpan.FromSeconds(60), AskKnowing(cluster, 100, 1, 1, 8, terms: 0, 11).Lease);
 
-        // The node asks for a shorter lease from now on. What it was told before still counts.
+        // The node requests a shorter lease from now on. The longer lease that it was granted earlier still applies.
         Assert.Null(cluster.Connect(At(101), 2, Numbered(11)));
         var answer = AskKnowing(cluster, 101, 2, 1, 8, terms: 0, 11);
         Assert.Equal((TimeSpan.FromSeconds(Lease), ClockDrift.AddMargin(TimeSpan.FromSeconds(Lease + 10))), (answer.Lease, answer.Hold));
@@ -375,10 +375,10 @@ public class WitnessClusterTests
     private static SessionHello Hello(int member) => new(
         new NodeId((ushort)(member / 10)), (ulong)member, "same", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(Lease), Settle);
 
-    /// <summary>Of a daemon that says its terms.</summary>
+    /// <summary>Creates the hello message of a daemon that reports its voting configuration number.</summary>
     private static SessionHello Numbered(int member) => Hello(member) with { ReportsVotingNumber = true };
 
-    /// <summary>Node 1 alone has had the votes since second 20 and has made a change, number 5, that node 2 (session 2) does not know.</summary>
+    /// <summary>Creates a cluster in which node 1 alone has held the votes since second 20 and has moved to voting configuration 5, which node 2 (session 2) does not know.</summary>
     private static WitnessCluster Changed(out GrantRecord? record)
     {
         var cluster = new WitnessCluster(At(0), null);
@@ -402,7 +402,7 @@ public class WitnessClusterTests
     private static SessionResponse Ask(WitnessCluster cluster, double at, ulong session, ulong number, ulong ring, ulong grantEpoch, params int[] members) =>
         Ask(cluster, at, session, number, Of(members[0], RingOf(ring, members), 2, members), grantEpoch);
 
-    /// <summary>The first of the members asks.</summary>
+    /// <summary>Sends a report with the given voting configuration number from the first listed member, and returns the response.</summary>
     private static SessionResponse AskKnowing(WitnessCluster cluster, double at, ulong session, ulong number, ulong ring, ulong terms, params int[] members)
     {
         int[] ordered = [.. members.Order()];
@@ -415,7 +415,7 @@ public class WitnessClusterTests
         return cluster.Evaluate(At(at), out _).Single(answer => answer.Session == session);
     }
 
-    /// <summary>Session 1 of this one member has had the votes since second 20.</summary>
+    /// <summary>Creates a cluster in which the given member, alone and on session 1, has held the votes since second 20.</summary>
     private static WitnessCluster Granted(int member)
     {
         var cluster = new WitnessCluster(At(0), null);

@@ -6,7 +6,7 @@ using Membership.Quorum;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>witness.yaml: what it may say, and that every mistake is told at once with its place.</summary>
+/// <summary>Tests the parsing of witness.yaml: which settings it accepts, and that all errors are reported together with their source locations.</summary>
 public class WitnessConfigurationTests
 {
     [Fact]
@@ -53,7 +53,7 @@ public class WitnessConfigurationTests
         Assert.Contains(told, line => line.Contains("tls.key is \"\"", StringComparison.Ordinal));
         Assert.Contains(told, line => line.Contains(":4:13: clusters[0].name is \"a b\"", StringComparison.Ordinal));
         Assert.Contains(told, line => line.Contains("Did you mean ffsplit?", StringComparison.Ordinal));
-        Assert.Contains(told, line => line.Contains(":6:13: clusters[2].name is web, which is in the list twice", StringComparison.Ordinal));
+        Assert.Contains(told, line => line.Contains(":6:13: clusters[2].name is web, which is listed twice", StringComparison.Ordinal));
         Assert.Contains(told, line => line.Contains(":7:1: colour is not a known key", StringComparison.Ordinal));
     }
 

@@ -6,7 +6,7 @@ using static Membership.Daemon.Tests.Witness.WitnessedNode;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>What a running node does when its configuration, and with it the witness, changes.</summary>
+/// <summary>Tests how a running node reacts when a configuration change alters, replaces or removes its witness.</summary>
 public sealed class WitnessFollowerTests
 {
     [Fact]
@@ -27,14 +27,14 @@ public sealed class WitnessFollowerTests
         Assert.DoesNotContain(false, node.Granted.SkipWhile(granted => !granted));
     }
 
-    /// <summary>As when the loop that has to renew or end it hangs.</summary>
+    /// <summary>Covers the case in which the loop that should renew or expire the grant hangs.</summary>
     [Fact]
     public async Task Votes_that_nobody_renews_end_in_time_on_the_ring_thread()
     {
         await using var node = new WitnessedNode();
         var witness = await node.StartWitnessAsync();
         var configuration = node.Configuration(witness);
-        await witness.DisposeAsync();   // the follower finds nobody and has nothing to say
+        await witness.DisposeAsync();   // the follower cannot connect, so it reports nothing to the ring thread
         node.Start(configuration);
         await UntilAsync(() => node.Feed.Latest is not null);
         var answer = new Membership.Quorum.WitnessResponse(node.Feed.Latest!.View.Id.Ring, true, 1, "chosen");
@@ -45,7 +45,7 @@ public sealed class WitnessFollowerTests
 
         await UntilAsync(() => !node.Granted.LastOrDefault());
 
-        Assert.True(BootClock.Now >= renewed, "the renewal did not count");
+        Assert.True(BootClock.Now >= renewed, "the grant expired before the renewed expiry time");
     }
 
     [Fact]
@@ -61,11 +61,11 @@ public sealed class WitnessFollowerTests
         Assert.NotNull(await old.NextAsync(request => request.Release is not null));
         await other.NextAsync(request => request.Report is not null);
         await UntilAsync(() => node.Follower.GetState() is { Granted: true } state && state.Address.EndsWith($"{other.Port}", StringComparison.Ordinal));
-        Assert.Contains(false, node.Granted.SkipWhile(granted => !granted)); // the votes of the one did not count as those of the other
+        Assert.Contains(false, node.Granted.SkipWhile(granted => !granted)); // the old witness's grant was not carried over to the new witness
 
         node.Follower.Follow(WithoutClient(node.Configuration(other)));
         await other.NextAsync(request => request.Release is not null);
-        Assert.Contains("does not name the certificates", node.Follower.GetState()?.Reason, StringComparison.Ordinal);
+        Assert.Contains("has no witness certificates", node.Follower.GetState()?.Reason, StringComparison.Ordinal);
 
         node.Follower.Follow(node.Configuration(null));
         Assert.Null(node.Follower.GetState());
@@ -82,13 +82,13 @@ public sealed class WitnessFollowerTests
 
         node.Feed.QuorumPersisted(QuorumRecord.Empty with { Pending = [VotingConfiguration.Initial with { Number = 5 }] });
         await witness.NextAsync(request => request.Report is { Terms: 5 });
-        await witness.NextAsync(request => request.Report is not null); // the one before was answered, and the ring told
+        await witness.NextAsync(request => request.Report is not null); // the previous report was answered, and the ring thread has the response
         await node.Host.InvokeAsync(loop => loop.Node.ChangeQuorum(loop.Now, new QuorumChange.SetExpected(2), 1, loop), CancellationToken.None);
 
         await UntilAsync(() => node.Record?.Voting.Number == 8);
     }
 
-    /// <summary>The cluster has a witness, and this machine's file does not say how to reach it.</summary>
+    /// <summary>Returns a configuration in which the cluster has a witness, but this node's file has no client certificate for it.</summary>
     private static ClusterConfiguration WithoutClient(ClusterConfiguration configuration) =>
-        configuration with { Quorum = configuration.Quorum with { Witness = configuration.Quorum.Witness! with { HasClientCertificate = false } } };   // asked only of one that has it
+        configuration with { Quorum = configuration.Quorum with { Witness = configuration.Quorum.Witness! with { HasClientCertificate = false } } };   // callers pass only configurations that have a witness
 }

@@ -11,7 +11,7 @@ using WireAnswer = Membership.V1.WitnessAnswer;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>What a node may believe, and for how long.</summary>
+/// <summary>Tests when a node may treat the witness's votes as granted, and for how long.</summary>
 public class WitnessLeaseTests
 {
     private const double Lease = 6;
@@ -151,7 +151,7 @@ public class WitnessLeaseTests
         Assert.Equal(7UL, _lease.VotingNumber);
 
         _lease.EndSession();
-        _lease.BeginSession(At(11)); // the witness may have been started anew without its disk
+        _lease.BeginSession(At(11)); // the witness may have restarted without its saved state
         Assert.Equal(0UL, _lease.VotingNumber);
     }
 
@@ -165,7 +165,7 @@ public class WitnessLeaseTests
             new SessionHello(new NodeId(1), 11, "other", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(Lease / 2), Settle), new Dictionary<ushort, ulong> { [1] = 2, [2] = 1 });
 
         Assert.Equal(TimeSpan.FromSeconds(5), _lease.Remaining(At(11)));
-        Assert.Null(_lease.NextReport(At(11))); // not in the session that is over
+        Assert.Null(_lease.NextReport(At(11))); // no report is sent on the session that has ended
         _lease.BeginSession(At(11));
         Assert.Equal(3UL, _lease.NextReport(At(11))?.TotalVotes);
         _lease.OnResponse(At(11.1), Answer(1, 4, WitnessVerdict.Granted));

@@ -11,8 +11,8 @@ using WireAnswer = Membership.V1.WitnessAnswer;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>Daemons and witnesses of different age, with the timing of the profile lan: how long a survivor waits, and that two sides never have the votes though clocks differ by a fifth.</summary>
-/// <remarks>An older daemon does not say its link_down and believes a grant for the whole lease. An older witness does not say its hold, which is 1.01 x lease + settle.</remarks>
+/// <summary>Tests mixed versions of daemon and witness with the timing profile lan. Checks how long a surviving node waits, and that two partitions never hold the votes at once despite 20 % clock drift.</summary>
+/// <remarks>An older daemon does not report its link_down and treats a grant as valid for the full lease. An older witness does not report its hold time (how long it reserves a grant), which is 1.01 x lease + settling time.</remarks>
 public class WitnessPairingTests
 {
     private const double Lease = 10;
@@ -34,7 +34,7 @@ public class WitnessPairingTests
 
         Assert.All(cluster.Evaluate(At(100), out _), answer => Assert.Equal(Verdict.Granted, answer.Verdict));
 
-        // Node 1, the tie-breaker's choice, loses its power: it says nothing, and its session stands.
+        // Node 1, which the tie-breaker prefers, loses power. It sends no more reports, but its session stays open.
         Assert.Null(cluster.Report(At(101), 21, 2, Of(21, RingOf(8, 21), 2, 21), 0));
         Assert.Equal(Verdict.Wait, cluster.Evaluate(At(101), out _).Single(answer => answer.Session == 21).Verdict);
 
@@ -52,8 +52,8 @@ public class WitnessPairingTests
 
         var believed = isDaemonOld ? Lease : Believed(isWitnessOld ? 0 : (uint)(hold * 1000));
 
-        Assert.True((believed + SettleTime) * ClockFactor <= hold + 0.001, $"believed for {believed} s, held for {hold} s");
-        Assert.True(believed > Lease * 2 / 3, $"{believed} s do not outlast one lost renewal");
+        Assert.True((believed + SettleTime) * ClockFactor <= hold + 0.001, $"the node uses the grant for {believed} s, and the witness reserves it for {hold} s");
+        Assert.True(believed > Lease * 2 / 3, $"a grant that is valid for {believed} s does not survive one lost renewal");
     }
 
     [Fact]
@@ -66,21 +66,21 @@ public class WitnessPairingTests
 
         cluster.Evaluate(At(5), out _);
 
-        Assert.Equal(At(14.64), cluster.NextDeadline); // a fifth more than lease and settling time
+        Assert.Equal(At(14.64), cluster.NextDeadline); // lease plus settling time, plus 20 %
     }
 
-    /// <summary>What the witness makes of the hello of a node; <paramref name="linkDown"/> 0 is an older daemon's.</summary>
+    /// <summary>Returns a node's hello message as the witness decodes it. A <paramref name="linkDown"/> of 0 simulates an older daemon.</summary>
     private static SessionHello Said(int member, uint linkDown)
     {
         var wire = WitnessCodec.ToProto(Hello(member), "web", "n1");
         wire.LinkDownMs = linkDown;
-        return WitnessCodec.FromProto(wire, out _) ?? throw new InvalidOperationException("a good hello is refused");
+        return WitnessCodec.FromProto(wire, out _) ?? throw new InvalidOperationException("a valid hello message was rejected");
     }
 
     private static SessionHello Hello(int member) => new(
         new NodeId((ushort)(member / 10)), (ulong)member, "0123456789abcdef", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(Lease), TimeSpan.FromSeconds(SettleTime));
 
-    /// <summary>For how many seconds a node believes a grant; <paramref name="hold"/> 0 is an older witness's.</summary>
+    /// <summary>Returns the number of seconds for which a node treats a grant as valid. A <paramref name="hold"/> of 0 simulates an older witness.</summary>
     private static double Believed(uint hold)
     {
         var lease = new WitnessLease(Hello(11), new Dictionary<ushort, ulong> { [1] = 1, [2] = 1 });

@@ -6,7 +6,7 @@ using static Membership.Daemon.Tests.Witness.Reports;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>Who gets the votes: one test per sentence of docs/operating/two-node.md and of what older witnesses got wrong.</summary>
+/// <summary>Tests which partition gets the witness's votes. There is one test for each rule in docs/operating/two-node.md and for each case that older witnesses decided wrongly.</summary>
 public class WitnessRuleTests
 {
     private const WitnessAlgorithm Split = WitnessAlgorithm.FiftyFiftySplit;
@@ -63,14 +63,14 @@ public class WitnessRuleTests
     [Fact]
     public void A_node_that_was_restarted_does_not_take_the_votes_from_the_one_that_ran_on()
     {
-        // Node 1, the tie-breaker's choice, was started anew and is alone; node 2 was with its first start, and has just lost it.
+        // Node 1, which the tie-breaker prefers, has restarted and is alone. Node 2 shared a view with node 1's first incarnation and has just lost it.
         var reports = All(2, 8, [12], [21]).Select(report => report.Node.Value == 1 ? report with { WasQuorate = false } : report);
         var picture = Picture(Split, reports) with { Holder = Holder(RingOf(4, 11, 21), 11, 21) };
 
         var decision = WitnessRule.Decide(picture, At(10));
 
         Assert.Equal(RingOf(9, 21), decision.Ring);
-        Assert.Contains("goes on from the view that had the votes", decision.Reason, StringComparison.Ordinal);
+        Assert.Contains("has a member of the view that last had the votes", decision.Reason, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -199,7 +199,7 @@ public class WitnessRuleTests
     [Fact]
     public void Nobody_is_certain_of_the_votes_while_a_node_that_is_not_heard_of_could_have_joined_the_other_part()
     {
-        // Of three nodes 1 was away; 2 and 3 have lost each other, and 3 could have found 1.
+        // Node 1 of three was absent. Nodes 2 and 3 have lost contact, and node 3 could have formed a view with node 1.
         var old = RingOf(4, 21, 31);
         var picture = Picture(Last, [Of(21, RingOf(8, 21), 3, 21), Of(31, old, 3, 21, 31)]) with { Holder = Holder(old, 21, 31) };
 
@@ -278,7 +278,7 @@ public class WitnessRuleTests
         }
     }
 
-    /// <summary>Nodes 1 and 2 had the votes. One reports at second 0 that it is alone; the other has lost its power, and its session still stands with what it said last.</summary>
+    /// <summary>Creates a snapshot in which nodes 1 and 2 held the votes. The survivor reports at second 0 that it is alone. The other node has lost power, and its session is still open with its last report.</summary>
     private static WitnessSnapshot AfterPowerOff(int survivor, HeuristicsResult own, HeuristicsResult partners)
     {
         var old = RingOf(4, 11, 21);
@@ -290,7 +290,7 @@ public class WitnessRuleTests
         };
     }
 
-    /// <summary>Every way to part nodes 1 to n; members as in <see cref="Reports.RingOf"/>.</summary>
+    /// <summary>Enumerates all ways to split nodes 1 to n into partitions. Members are encoded as in <see cref="Reports.RingOf"/>.</summary>
     private static IEnumerable<int[][]> Partitions(int nodes)
     {
         IEnumerable<List<List<int>>> Extend(List<List<int>> parts, int node)

@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>A witness on loopback with its own authority, and channels to it as any node.</summary>
+/// <summary>Runs a real witness on loopback with its own test CA, and opens gRPC channels to it with any node's certificate.</summary>
 internal sealed class WitnessServerHost : IAsyncDisposable
 {
     public const string Cluster = "web";
@@ -33,7 +33,7 @@ internal sealed class WitnessServerHost : IAsyncDisposable
 
     public int Port { get; }
 
-    /// <summary>Disposing throws for unexpected exceptions that the test has not declared.</summary>
+    /// <summary>The errors that the witness logged. Disposing the host throws if there is one that the test has not declared as expected.</summary>
     public required UnexpectedErrors Errors { get; init; }
 
     public static async Task<WitnessServerHost> StartAsync(params WitnessedCluster[] clusters)
@@ -59,17 +59,17 @@ internal sealed class WitnessServerHost : IAsyncDisposable
         return new WitnessServerHost(store, running, server, folder, authority, ends) { Errors = errors };
     }
 
-    /// <summary>What was kept of a cluster cannot be read any more.</summary>
+    /// <summary>Makes a cluster's saved state unreadable by creating a directory at the path of its state file.</summary>
     public void Spoil(string cluster) => Directory.CreateDirectory(Path.Combine(_folder, "state", $"cluster-{cluster}.0"));
 
-    /// <summary>Files of a node that this witness's authority vouches for.</summary>
+    /// <summary>Issues a node certificate from this witness's CA and returns its files.</summary>
     public TlsFiles Issue(string cluster, string node)
     {
         _authority.WriteNode(_folder, node, cluster, node);
         return Files(_folder, node);
     }
 
-    /// <summary>Files of a node that another authority vouches for; the node itself believes this witness's.</summary>
+    /// <summary>Issues a node certificate from an unrelated CA and returns its files. The node still trusts this witness's CA.</summary>
     public TlsFiles IssueByStranger(string node)
     {
         using var stranger = new TestAuthority("somebody else");

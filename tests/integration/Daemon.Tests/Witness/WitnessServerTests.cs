@@ -10,7 +10,7 @@ using WitnessAnswer = Membership.V1.WitnessAnswer;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>The witness over real TCP and mutual TLS: whom it lets in, what it answers, and what it does with nonsense.</summary>
+/// <summary>Tests the witness over real TCP and mutual TLS: which clients it accepts, how it responds, and how it handles invalid input.</summary>
 public sealed class WitnessServerTests
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
@@ -80,7 +80,7 @@ public sealed class WitnessServerTests
             }
         });
 
-        Assert.True(refusal.StatusCode is StatusCode.Unavailable or StatusCode.Cancelled, refusal.ToString()); // which one depends on what noticed the closed connection
+        Assert.True(refusal.StatusCode is StatusCode.Unavailable or StatusCode.Cancelled, refusal.ToString()); // the status depends on which layer noticed the closed connection first
     }
 
     [Fact]
@@ -111,7 +111,7 @@ public sealed class WitnessServerTests
         { "node", hello => hello.Node = 0 },
         { "node", hello => hello.Node = 70000 },
         { "digest", hello => hello.ConfigDigest = "none" },
-        { "method", hello => hello.Method = (WitnessMethod)9 },
+        { "algorithm", hello => hello.Method = (WitnessMethod)9 },
         { "lease", hello => hello.LeaseMs = 0 },
         { "lease", hello => hello.LeaseMs = uint.MaxValue },
         { "settling", hello => hello.SettleMs = 0 },
@@ -205,7 +205,7 @@ public sealed class WitnessServerTests
         }
         catch (Exception over) when (over is RpcException or InvalidOperationException)
         {
-            // Cut off while it was sending.
+            // The witness ended the session while the node was still sending.
         }
 
         Assert.Equal(StatusCode.ResourceExhausted, (await EndAsync(flood)).StatusCode);
@@ -226,7 +226,7 @@ public sealed class WitnessServerTests
         }
         catch (RpcException)
         {
-            // Refused before all of it was sent.
+            // The witness rejected the message before it was sent completely.
         }
 
         Assert.Equal(StatusCode.ResourceExhausted, (await EndAsync(session)).StatusCode);
@@ -265,7 +265,7 @@ public sealed class WitnessServerTests
         return session.ResponseStream.Current;
     }
 
-    /// <summary>Reads answers until the witness ends the session, and returns why.</summary>
+    /// <summary>Reads responses until the witness ends the session, and returns the resulting error.</summary>
     private static async Task<RpcException> EndAsync(AsyncDuplexStreamingCall<WitnessRequest, WitnessAnswer> session)
     {
         using var limit = new CancellationTokenSource(Limit);
@@ -291,10 +291,10 @@ public sealed class WitnessServerTests
                     TargetHost = "127.0.0.1",
                     EnabledSslProtocols = protocol,
                     ApplicationProtocols = [SslApplicationProtocol.Http2],
-                    RemoteCertificateValidationCallback = (_, server, _, _) => server is not null, // this test is about whom the server believes
+                    RemoteCertificateValidationCallback = (_, server, _, _) => server is not null, // this test checks only the server's validation of clients
                 },
                 limit.Token);
-            return await stream.ReadAsync(new byte[1], limit.Token) > 0; // with TLS 1.3 the client learns of its refusal by reading
+            return await stream.ReadAsync(new byte[1], limit.Token) > 0; // with TLS 1.3 the client sees the rejection only on its first read
         }
         catch (Exception refused) when (refused is IOException or AuthenticationException)
         {

@@ -2,7 +2,7 @@ using Xunit.Abstractions;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>Histories of a cluster and its witness drawn from seeds: views that part and merge, restarts on either side, lost and late messages, clocks that differ.</summary>
+/// <summary>Runs seeded simulations of a cluster and its witness with partitions, merges, restarts of nodes and witness, lost and delayed messages, and clock drift.</summary>
 public class WitnessSimulationTests(ITestOutputHelper output)
 {
     private const int Seeds = 150;
@@ -19,8 +19,8 @@ public class WitnessSimulationTests(ITestOutputHelper output)
             grants += world.Grants;
         }
 
-        output.WriteLine($"{Seeds} seeds, {grants} grants believed");
-        Assert.True(grants > Seeds * 3, $"only {grants} grants: the simulation shows nothing");
+        output.WriteLine($"{Seeds} seeds, {grants} grants accepted by nodes");
+        Assert.True(grants > Seeds * 3, $"only {grants} grants occurred, too few for a meaningful simulation");
     }
 
     [Fact]
@@ -36,7 +36,7 @@ public class WitnessSimulationTests(ITestOutputHelper output)
         }
 
         output.WriteLine($"{Seeds} seeds, {changes} changes");
-        Assert.True(changes > Seeds * 3, $"only {changes} changes: the simulation shows nothing");
+        Assert.True(changes > Seeds * 3, $"only {changes} voting changes occurred, too few for a meaningful simulation");
     }
 
     [Fact]
@@ -58,7 +58,7 @@ public class WitnessSimulationTests(ITestOutputHelper output)
             var world = new WitnessWorld(seed);
             world.Run();
             world.Calm();
-            Assert.True(world.SomebodyBelieves, $"seed {seed}: nobody has the votes in a calm world");
+            Assert.True(world.SomebodyBelieves, $"seed {seed}: no node has the witness's votes after the faults have stopped");
         }
     }
 }

@@ -7,7 +7,7 @@ using static Membership.Daemon.Tests.Witness.Reports;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>What a witness remembers across restarts, and what it does with files that are not as they were written.</summary>
+/// <summary>Tests which state the witness keeps across restarts, and how it handles corrupted state files.</summary>
 public sealed class WitnessStoreTests : IDisposable
 {
     private readonly string _path = Directory.CreateTempSubdirectory("witness-store.").FullName;
@@ -65,7 +65,7 @@ public sealed class WitnessStoreTests : IDisposable
         Spoil("cluster-web.1");
 
         Assert.Null(store.Load("web", out var warning));
-        Assert.Contains("whole lease", warning, StringComparison.Ordinal);
+        Assert.Contains("full lease", warning, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -3,8 +3,7 @@ using Membership.Quorum;
 namespace Membership.Daemon.Tests.Witness;
 
 /// <content>
-/// Changes of terms, as far as the witness is concerned: a ring that has its votes proposes one, each member writes it down and says so to the witness, and it is in force when all have, and
-/// the witness has told one that still has its votes. From then on nobody may have the votes who knows nothing of it: by the newer terms others may go on without the witness.
+/// Models voting configuration changes as the witness sees them. A ring that holds the witness's votes proposes a change, and each member persists it and reports it to the witness. The change is committed when all members have persisted it and the witness has acknowledged it to a member that still holds the votes. From then on, a partition that does not know the change must not get the votes, because under the new configuration other nodes may be quorate without the witness.
 /// </content>
 internal sealed partial class WitnessWorld
 {
@@ -14,26 +13,26 @@ internal sealed partial class WitnessWorld
 
     public string? TermsViolation { get; private set; }
 
-    /// <summary>Changes that came into force.</summary>
+    /// <summary>The number of voting configuration changes that were committed.</summary>
     public int Changes { get; private set; }
 
     private void Agree()
     {
-        foreach (var ring in _nodes.Where(node => node.IsUp && node.Ring is not null).Select(node => node.Ring!).Distinct()) // not null, as just asked
+        foreach (var ring in _nodes.Where(node => node.IsUp && node.Ring is not null).Select(node => node.Ring!).Distinct()) // the Where clause excludes null
         {
             Node[] members = [.. _nodes.Where(node => node.IsUp && node.Ring == ring)];
             if (members.Length < ring.Members.Count) continue;
             if (!ring.IsTogether) Merge(ring, members);
             var voters = members.Where(node => node.Lease?.CurrentResponse is { IsGranted: true }).ToArray();
             if (voters.Length == 0) continue;
-            if (ring.Proposed == 0 && Happens(0.3)) Propose(ring, members, voters.Max(node => node.Lease!.CurrentResponse!.Epoch)); // it believes in one
+            if (ring.Proposed == 0 && Happens(0.3)) Propose(ring, members, voters.Max(node => node.Lease!.CurrentResponse!.Epoch)); // every voter has a current response
             else if (ring.Proposed != 0 && members.All(node => node.Terms >= ring.Proposed) && voters.Any(node => node.Lease!.VotingNumber >= ring.Proposed)) BeginTerms(ring);
         }
 
         foreach (var node in _nodes.Where(node => node.Lease?.CurrentResponse is { IsGranted: true }))
         {
-            var known = _nodes.Where(other => node.Ring!.Members.Any(member => member.Node == other.Id)).Max(other => other.Terms); // who believes has a ring
-            if (known < _inForce) TermsViolation ??= $"at {_now:0.00}: node {node.Id} has the votes for {node.Ring!.Id}, which knows terms {known}; in force are {_inForce}";
+            var known = _nodes.Where(other => node.Ring!.Members.Any(member => member.Node == other.Id)).Max(other => other.Terms); // a node that holds a grant has a ring
+            if (known < _inForce) TermsViolation ??= $"at {_now:0.00}: node {node.Id} has the votes for {node.Ring!.Id}, which knows only voting configuration {known}; the committed one is {_inForce}";
         }
     }
 
@@ -45,7 +44,7 @@ internal sealed partial class WitnessWorld
 
     private void Propose(RingView ring, Node[] members, ulong grant)
     {
-        ring.Proposed = Math.Max(members.Max(node => Math.Max(node.Terms, node.Lease!.VotingNumber)), grant << VotingConfiguration.GrantNumberShift) + 1; // they are up
+        ring.Proposed = Math.Max(members.Max(node => Math.Max(node.Terms, node.Lease!.VotingNumber)), grant << VotingConfiguration.GrantNumberShift) + 1; // running nodes have a lease
         Write(members, ring.Proposed);
     }
 
@@ -68,6 +67,6 @@ internal sealed partial class WitnessWorld
     {
         if (!node.IsUp || node.Boot != boot || node.Terms >= terms) return;
         node.Terms = terms;
-        if (node.Observation is { } seen) node.Lease!.Observe(node.Observation = seen with { VotingNumber = terms }); // it is up
+        if (node.Observation is { } seen) node.Lease!.Observe(node.Observation = seen with { VotingNumber = terms }); // a running node has a lease
     }
 }

@@ -10,11 +10,9 @@ using WireAnswer = Membership.V1.WitnessAnswer;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>Nodes with real leases, a real witness core, and between them a network and a fate drawn from a seed. Time is simulated.</summary>
+/// <summary>Simulates nodes with real witness leases, a real witness core and the network between them, in simulated time. All faults are generated from a seed.</summary>
 /// <remarks>
-/// The ring is modelled by its promises alone: views have rising sequences, and a member leaves a view at the latest one settling time after another
-/// member did. Beliefs of a member hold for the rest of its view one settling time longer: the others may count its word until they notice.
-/// Rings that have the votes agree on terms as quorum does; see WitnessWorld.Terms.cs.
+/// The ring is modelled only by its guarantees: view sequence numbers increase, and a member leaves a view at most one settling time after another member did. A member's grant counts for the rest of its view for one more settling time, because the others may rely on it until they notice the change. Rings that hold the votes agree on voting configurations as the quorum layer does; see WitnessSimulation.Voting.cs.
 /// </remarks>
 internal sealed partial class WitnessWorld
 {
@@ -26,7 +24,7 @@ internal sealed partial class WitnessWorld
     private const double LongLeaseSeconds = 9;
     private const int TickSteps = 5;
 
-    /// <summary>What chrony slews a clock by at most, in either direction.</summary>
+    /// <summary>The maximum rate at which chrony slews a clock, in either direction.</summary>
     private const double SlewMax = 1.0 / 12;
 
     private readonly Random _random;
@@ -46,8 +44,8 @@ internal sealed partial class WitnessWorld
     private double _now;
     private bool _isCalm;
 
-    /// <param name="seed">Everything follows from it.</param>
-    /// <param name="losesDisk">The witness may start anew without what it wrote.</param>
+    /// <param name="seed">The random seed, which determines the whole run.</param>
+    /// <param name="losesDisk">Whether the witness may restart without its saved state.</param>
     public WitnessWorld(int seed, bool losesDisk = true)
     {
         _losesDisk = losesDisk;
@@ -71,7 +69,7 @@ internal sealed partial class WitnessWorld
         while (_now < RunSeconds && Violation is null) Step();
     }
 
-    /// <summary>Everybody up, one view, no losses.</summary>
+    /// <summary>Stops all faults, starts every node and the witness, merges the nodes into one view and lets the simulation run on.</summary>
     public void Calm()
     {
         _isCalm = true;
@@ -133,7 +131,7 @@ internal sealed partial class WitnessWorld
         _witnessStarted = _now;
         _witnessRate = RandomRate();
         _witness = new WitnessCluster(new Instant(0), _disk);
-        foreach (var node in _nodes.Where(node => node.Session is not null)) DropSession(node, node.Session!.Value); // not null, as just asked
+        foreach (var node in _nodes.Where(node => node.Session is not null)) DropSession(node, node.Session!.Value); // the Where clause excludes null
     }
 
     private void StartNode(Node node)
@@ -159,12 +157,12 @@ internal sealed partial class WitnessWorld
         return new SessionHello(node.Id, node.Boot, $"{lease}", _algorithm, 1, WitnessTieBreaker.Lowest, lease, TimeSpan.FromSeconds(SettleSeconds)) { ReportsVotingNumber = true };
     }
 
-    /// <summary>The settings change while the node runs: it keeps what it was granted, and begins a new session.</summary>
+    /// <summary>Changes the lease setting of a running node. The node keeps its current grant and starts a new session.</summary>
     private void ChangeLease(Node node)
     {
         if (node.Session is { } session) DropSession(node, session);
         node.Hello = RandomHello(node);
-        node.Lease!.UpdateSettings(node.Hello, Votes); // it is up
+        node.Lease!.UpdateSettings(node.Hello, Votes); // a running node has a lease
     }
 
     private void Crash(Node node)
@@ -174,7 +172,7 @@ internal sealed partial class WitnessWorld
         node.Lease = null;
         if (node.Session is { } session) DropSession(node, session);
 
-        // The others notice within the settling time.
+        // The other members notice the crash within the settling time.
         if (node.Ring is { } ring)
         {
             Node[] left = [.. _nodes.Where(other => other.IsUp && other.Ring == ring)];
@@ -204,7 +202,7 @@ internal sealed partial class WitnessWorld
         return new RingView(new RingId(ordered[0].Node, _sequence += 4, ordered[0].Incarnation), ordered);
     }
 
-    /// <summary>A node that is on its way into another view arrives there no later than it was due already.</summary>
+    /// <summary>Schedules the installation of a view on a node. If another view was already scheduled, the earlier of the two times applies.</summary>
     private void Target(Node node, RingView ring, double delay)
     {
         var at = _now + delay;
@@ -225,7 +223,7 @@ internal sealed partial class WitnessWorld
 
         var view = new View(ViewId.Regular(pending.Ring.Id), pending.Ring.Members, null, [], []);
         node.Observation = new ViewObservation(view, _random.Next(2) == 0, null) { VotingNumber = node.Terms };
-        node.Lease!.Observe(node.Observation); // it is up
+        node.Lease!.Observe(node.Observation); // a running node has a lease
         Tick(node);
     }
 
@@ -239,7 +237,7 @@ internal sealed partial class WitnessWorld
         if (node.Session is not { } session || lease.NextReport(now) is not { } report) return;
         Send(node, () =>
         {
-            if (_witness is not { } witness || WitnessCodec.FromProto(report, node.Hello!, out _) is not { } read) return; // a node that sends has said hello
+            if (_witness is not { } witness || WitnessCodec.FromProto(report, node.Hello!, out _) is not { } read) return; // a node that sends reports has a hello message
             if (witness.Report(WitnessNow, session, report.Number, read, report.GrantEpoch) is not null) witness.Disconnect(session);
             Evaluate(witness);
         });
@@ -248,7 +246,7 @@ internal sealed partial class WitnessWorld
     private void Connect(Node node, WitnessLease lease, Instant now)
     {
         var session = ++_sessions;
-        var hello = node.Hello!; // it was started
+        var hello = node.Hello!; // set by StartNode
         node.Session = session;
         lease.BeginSession(now);
         Send(node, () => _witness?.Connect(WitnessNow, session, hello));
@@ -265,7 +263,7 @@ internal sealed partial class WitnessWorld
     private void Send(Node node, Action deliver)
     {
         if (!node.ReachesWitness) return;
-        node.Line = Math.Max(node.Line, _now + (_random.NextDouble() * 0.4)); // in order
+        node.Line = Math.Max(node.Line, _now + (_random.NextDouble() * 0.4)); // preserves the order of messages
         _wire.Add((node.Line, deliver));
     }
 
@@ -309,7 +307,7 @@ internal sealed partial class WitnessWorld
         }
     }
 
-    /// <summary>Keeps who believes what since when, and looks for two at once that have no member in common.</summary>
+    /// <summary>Tracks the periods in which each node holds a grant, and records a violation if two rings without a common member hold one at the same time.</summary>
     private void Note()
     {
         foreach (var node in _nodes)
@@ -361,7 +359,7 @@ internal sealed partial class WitnessWorld
 
         public ViewObservation? Observation { get; set; }
 
-        /// <summary>Newest terms on its disk.</summary>
+        /// <summary>The highest voting configuration number that this node has persisted.</summary>
         public ulong Terms { get; set; }
 
         public (RingView Ring, double At)? Pending { get; set; }
@@ -369,10 +367,10 @@ internal sealed partial class WitnessWorld
 
     private sealed record RingView(RingId Id, IReadOnlyList<ViewMember> Members)
     {
-        /// <summary>Terms that its members write down; 0: none.</summary>
+        /// <summary>The voting configuration number that the members are persisting, or 0 if no change is pending.</summary>
         public ulong Proposed { get; set; }
 
-        /// <summary>All members have come and know what any of them knew.</summary>
+        /// <summary>Whether all members have installed the view and exchanged their voting configuration numbers.</summary>
         public bool IsTogether { get; set; }
 
         public bool Equals(RingView? other) => other?.Id == Id;
@@ -385,6 +383,6 @@ internal sealed partial class WitnessWorld
         public double? End { get; set; }
 
         public override string ToString() =>
-            $"node {Node.Id} believes for {Ring.Id} of {string.Join(',', Ring.Members.Select(member => $"{member.Node}/{member.Incarnation}"))} since {Start:0.00}{(End is { } end ? $" (counted to {end:0.00})" : "")}";
+            $"node {Node.Id} holds a grant for {Ring.Id} of {string.Join(',', Ring.Members.Select(member => $"{member.Node}/{member.Incarnation}"))} since {Start:0.00}{(End is { } end ? $" (counted to {end:0.00})" : "")}";
     }
 }

@@ -16,7 +16,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>Node 1 of two, alone, with its ring thread and what follows the witness of its configuration.</summary>
+/// <summary>Runs node 1 of a two-node cluster on its own, with a real ring thread and the follower that connects to the configured witness.</summary>
 internal sealed class WitnessedNode : IRingObserver, IReservationStore, IAsyncDisposable
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
@@ -31,23 +31,23 @@ internal sealed class WitnessedNode : IRingObserver, IReservationStore, IAsyncDi
 
     public RingHost Host { get; private set; } = null!;   // set by Start
 
-    public WitnessFollower Follower { get; private set; } = null!;   // as above
+    public WitnessFollower Follower { get; private set; } = null!;   // set by Start
 
-    /// <summary>Whether the witness's votes counted, at each change of the verdict.</summary>
+    /// <summary>Records, at each change of the quorum state, whether the witness's votes were granted.</summary>
     public ConcurrentQueue<bool> Granted { get; } = new();
 
-    /// <summary>The newest record that quorum wanted on the disk.</summary>
+    /// <summary>The latest record that the quorum layer asked to persist.</summary>
     public QuorumRecord? Record { get; private set; }
 
     public Task<ScriptedWitness> StartWitnessAsync() => ScriptedWitness.StartAsync(_authority, _directory.FullName);
 
-    /// <summary>A configuration with that witness, or without one.</summary>
+    /// <summary>Creates a cluster configuration with the given witness, or without a witness if it is null.</summary>
     public ClusterConfiguration Configuration(ScriptedWitness? witness, int timeout = 2)
     {
         var quorum = witness is null ? "" : $"quorum: {{ witness: {{ address: \"127.0.0.1:{witness.Port}\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: n1.pem, key_file: n1.key, timeout: {timeout}s }} }}\n";
         var result = ConfigurationReader.Read(Path.Combine(_directory.FullName, "m.yaml"), Encoding.UTF8.GetBytes($"cluster: web\nkey_file: k\ntiming: fast\n{quorum}nodes:\n{_nodes}"), "n1");
         Assert.Empty(result.Errors.Select(mistake => mistake.ToString()));
-        return result.Configuration!;   // no mistakes, as just seen
+        return result.Configuration!;   // not null, because there are no errors
     }
 
     public void Start(ClusterConfiguration configuration)

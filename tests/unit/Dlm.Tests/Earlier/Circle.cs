@@ -1,18 +1,17 @@
 namespace Membership.Dlm.Tests.Earlier;
 
-/// <summary>Pieces of work that wait for each other, so that none of them ever ends.</summary>
+/// <summary>A deadlock: work units that wait for each other in a cycle. Frozen copy from the first release with locks.</summary>
 /// <remarks>
-/// Whoever waits for a name waits for the end of all work that has it, or gets it first, in a mode that keeps out him or one who is before him. No waiting is for a lock that is only kept, for a lost node, whose locks end
-/// by themselves, or for one of many slots, where any holder may be the one who ends.
+/// A waiter waits for every work unit that holds the lock, or gets it first, in a mode that conflicts with the waiter or with a request queued ahead of it. Three kinds of wait are ignored: for a lock that is only cached, for a failed node, whose locks expire on their own, and for one of several slots, which any holder may free.
 /// </remarks>
-/// <param name="Last">The waiting through which the work of the cause is in the circle.</param>
-/// <param name="Words">Who waits for whom.</param>
+/// <param name="Last">The waiting request through which the triggering work unit is part of the cycle.</param>
+/// <param name="Words">A description of which client waits for which lock.</param>
 internal sealed record Circle(LockEntry Last, string Words)
 {
-    /// <summary>The circle that this entry's work is in since it waits for this one, or others wait for it; null: there is none. Of several the one through its oldest waiting, at all members alike.</summary>
+    /// <summary>Finds the cycle that the entry's work unit has entered by waiting for this entry or being waited for. Returns null if there is none. Among several cycles, every member picks the one through the unit's oldest waiting request.</summary>
     public static Circle? Of(LockEntry cause)
     {
-        if (cause is { Held: null, FirstOfWork: 0 }) return null;   // it has nothing that others could wait for
+        if (cause is { Held: null, FirstOfWork: 0 }) return null;   // the work unit holds nothing that others could wait for
         return cause.Owner.LocksOf(cause.Work).Where(static entry => entry.Wanted is not null).Select(Through).FirstOrDefault(static circle => circle is not null);
     }
 
@@ -35,25 +34,25 @@ internal sealed record Circle(LockEntry Last, string Words)
         return null;
     }
 
-    /// <summary>Whose work has to end before this one gets what it waits for.</summary>
+    /// <summary>Returns the entries whose work units must finish before this waiting request can be granted.</summary>
     private static IEnumerable<LockEntry> Blockers(LockEntry wait)
     {
         if (wait is { Slots: > 1, Held: null }) yield break;
         var queue = wait.Queue;
-        var modes = LockModes.ToMask(wait.Wanted!.Value);   // of all who have to be served first, and of this one: it waits
+        var modes = LockModes.ToMask(wait.Wanted!.Value);   // collects the modes of this waiter and of all waiters ahead of it
         foreach (var other in Before(wait))
         {
-            if (!LockModes.IsCompatibleWithAll(other.Wanted!.Value, modes)) yield return other;   // it waits too
+            if (!LockModes.IsCompatibleWithAll(other.Wanted!.Value, modes)) yield return other;   // a waiter always has a wanted mode
             modes |= LockModes.ToMask(other.Wanted.Value);
         }
 
         foreach (var holder in queue.Holders.All)
         {
-            if (holder != wait && !holder.Keeps && !holder.Owner.IsLost && !LockModes.IsCompatibleWithAll(holder.Held!.Value, modes)) yield return holder;   // holders hold
+            if (holder != wait && !holder.Keeps && !holder.Owner.IsLost && !LockModes.IsCompatibleWithAll(holder.Held!.Value, modes)) yield return holder;   // a holder always has a held mode
         }
     }
 
-    /// <summary>Who waits for the same name and comes first, from the nearest on.</summary>
+    /// <summary>Returns the requests that are queued ahead of this one for the same lock, nearest first.</summary>
     private static IEnumerable<LockEntry> Before(LockEntry wait)
     {
         if (wait.Held is null)

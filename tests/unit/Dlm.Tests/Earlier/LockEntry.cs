@@ -1,21 +1,21 @@
 namespace Membership.Dlm.Tests.Earlier;
 
-/// <summary>A session in the table, with all that it has or wants.</summary>
+/// <summary>A session in the lock table, with all locks that it holds or waits for. Frozen copy from the first release with locks.</summary>
 internal sealed class LockOwner(SessionId id)
 {
     private readonly Dictionary<ulong, LockEntry> _locks = [];
-    private readonly Dictionary<ulong, List<LockEntry>> _furtherLocks = [];   // of pieces of work with more than one
+    private readonly Dictionary<ulong, List<LockEntry>> _furtherLocks = [];   // for work units with several locks, all but the first
 
-    /// <summary>Another one when its program goes on at another node.</summary>
+    /// <summary>The session's id. It changes when the client migrates to another node.</summary>
     public SessionId Id { get; set; } = id;
 
-    /// <summary>By their request.</summary>
+    /// <summary>The session's lock entries, keyed by request number.</summary>
     public IReadOnlyDictionary<ulong, LockEntry> Locks => _locks;
 
-    /// <summary>Its node is gone. It may act on what it holds a little longer, but nobody speaks for it any more.</summary>
+    /// <summary>Whether the session's node has left the view. The client may use its locks a little longer, but no member reports the session any more.</summary>
     public bool IsLost { get; set; }
 
-    /// <summary>An operator ended it: it has what it has until its time is over, and takes it nowhere else.</summary>
+    /// <summary>Whether an operator revoked the session. It keeps its locks until its lease expires and cannot migrate them.</summary>
     public bool IsRevoked { get; set; }
 
     public void Add(LockEntry entry)
@@ -32,7 +32,7 @@ internal sealed class LockOwner(SessionId id)
         if (_furtherLocks.TryGetValue(entry.FirstOfWork, out var further) && further.Remove(entry) && further.Count == 0) _furtherLocks.Remove(entry.FirstOfWork);
     }
 
-    /// <summary>All locks of a piece of work.</summary>
+    /// <summary>Returns all lock entries of a work unit.</summary>
     /// <param name="work">See <see cref="LockEntry.Work"/>.</param>
     public IEnumerable<LockEntry> LocksOf(ulong work)
     {
@@ -41,46 +41,46 @@ internal sealed class LockOwner(SessionId id)
     }
 }
 
-/// <summary>One session's interest in one name. There may be a million of them: each field counts.</summary>
+/// <summary>One session's request for one lock, either held or waiting. A table may have a million entries, so each field's size matters.</summary>
 internal sealed class LockEntry(LockQueue queue, LockOwner owner, ulong request)
 {
     public LockQueue Queue { get; } = queue;
 
     public LockOwner Owner { get; } = owner;
 
-    /// <summary>Names it within its session.</summary>
+    /// <summary>The request number, which identifies this entry within its session.</summary>
     public ulong Request { get; } = request;
 
-    /// <summary>The first lock of the piece of work that this one belongs to as a further one; 0: it is the first itself.</summary>
+    /// <summary>The request number of the first lock in this entry's work unit, or 0 if this entry is the first.</summary>
     public ulong FirstOfWork { get; init; }
 
-    /// <summary>The piece of work that has or wants this lock, and ends only when it has had all its locks.</summary>
+    /// <summary>The work unit (a client task) that holds or waits for this lock. A work unit finishes only after it has acquired all its locks.</summary>
     public ulong Work => FirstOfWork > 0 ? FirstOfWork : Request;
 
-    /// <summary>Of the last grant that keeps others out; 0: there was none.</summary>
+    /// <summary>The fencing token of the latest grant in a mode that has tokens, or 0 if there was none.</summary>
     public ulong Token { get; set; }
 
-    /// <summary>Neighbours in the one list of its name that it is in.</summary>
+    /// <summary>The next entry in the lock's holder or waiter list, whichever contains this entry.</summary>
     public LockEntry? Next { get; set; }
 
-    /// <summary>As <see cref="Next"/>; that of the first one is the last one.</summary>
+    /// <summary>The previous entry in the same list as <see cref="Next"/>. For the first entry, this is the last entry.</summary>
     public LockEntry? Previous { get; set; }
 
-    /// <summary>What it holds; null: nothing yet.</summary>
+    /// <summary>The granted mode, or null if the lock has not been granted yet.</summary>
     public LockMode? Held { get; set; }
 
-    /// <summary>What it waits for; null: nothing.</summary>
+    /// <summary>The mode that this entry waits for, or null if it is not waiting.</summary>
     public LockMode? Wanted { get; set; }
 
-    /// <summary>Together with how many others of its kind it may be exclusive, itself included.</summary>
+    /// <summary>The number of exclusive holders allowed at once, including this one.</summary>
     public ushort Slots { get; set; } = 1;
 
-    /// <summary>Its program may keep the lock without using it. Asked for it, it gives it back, or says that it uses it.</summary>
+    /// <summary>Whether the client may be caching the lock without using it. On request, the client then releases the lock or reports that it is in use.</summary>
     public bool Keeps { get; set; }
 
-    /// <summary>It waits for nothing but to hear whether the lock is free.</summary>
+    /// <summary>Whether this is a try-lock, which waits only until it is known whether the lock is free.</summary>
     public bool IsTrying { get; init; }
 
-    /// <summary>Its holder was told that somebody waits. Not part of the state: it is said again to a holder whose daemon begins anew.</summary>
+    /// <summary>Whether the holder has been notified of a waiter. Not part of the replicated state: the notification is repeated if the holder's daemon starts over.</summary>
     public bool IsAsked { get; set; }
 }

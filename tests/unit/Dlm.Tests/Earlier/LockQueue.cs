@@ -1,6 +1,6 @@
 namespace Membership.Dlm.Tests.Earlier;
 
-/// <summary>Everybody who has, or wants, the lock of one name.</summary>
+/// <summary>The holders and waiters of one named lock. Frozen copy from the first release with locks.</summary>
 internal sealed class LockQueue(string name)
 {
     private EntryList _holders;
@@ -9,33 +9,33 @@ internal sealed class LockQueue(string name)
 
     public string Name { get; } = name;
 
-    /// <summary>Who holds it. Whoever also wants another mode is in <see cref="Converting"/> too.</summary>
+    /// <summary>The lock's holders. A holder that waits for another mode is also in <see cref="Converting"/>.</summary>
     public ref EntryList Holders => ref _holders;
 
-    /// <summary>Who waits and holds nothing, first come first served.</summary>
+    /// <summary>The waiters that do not hold the lock yet, in FIFO order.</summary>
     public ref EntryList Waiting => ref _waiting;
 
-    /// <summary>Holders that wait for another mode, first come first served, before <see cref="Waiting"/>.</summary>
+    /// <summary>The holders that wait for another mode, in FIFO order. They are served before <see cref="Waiting"/>.</summary>
     public IReadOnlyList<LockEntry> Converting => _converting ?? [];
 
-    /// <summary>Who gets something next; null: nobody waits.</summary>
+    /// <summary>The next request to be served, or null if there are no waiters.</summary>
     public LockEntry? Next => _converting is [var first, ..] ? first : _waiting.First;
 
-    /// <summary>The last era in which somebody gave it back who had had it alone, without a break. While that lasts nobody outside the view has it.</summary>
+    /// <summary>The latest era in which a sole, uninterrupted holder released the lock. During that era, no node outside the view holds it.</summary>
     public ulong GivenBackIn { get; set; }
 
-    /// <summary>What the last holder that was alone left for the next one; it lasts as long as somebody has or wants the lock.</summary>
+    /// <summary>The lock value left by the last writer. It is kept as long as the lock has a holder or a waiter.</summary>
     public byte[] Value { get; set; } = [];
 
-    /// <summary>A holder was lost who could have changed <see cref="Value"/>.</summary>
+    /// <summary>Whether a holder that could have changed <see cref="Value"/> was lost.</summary>
     public bool IsInDoubt { get; set; }
 
-    /// <summary>Somebody waits, or nobody has it and that is worth knowing: the table looks at it again when a view begins or is clear.</summary>
+    /// <summary>Whether the table must reevaluate this lock when a view starts or all earlier leases have expired. Set if the lock has waiters, or if it is known to be free and that fact must be kept.</summary>
     public bool IsUnsettled { get; set; }
 
     public void Convert(LockEntry entry) => (_converting ??= []).Add(entry);
 
-    /// <summary>It has what it wanted, or wants it no more.</summary>
+    /// <summary>Removes an entry from the conversion queue after its conversion was granted or cancelled.</summary>
     public void EndConverting(LockEntry entry)
     {
         if (_converting is null) return;
@@ -43,46 +43,46 @@ internal sealed class LockQueue(string name)
         if (_converting.Count == 0) _converting = null;
     }
 
-    /// <summary>All others that hold it let this one have a mode.</summary>
-    /// <param name="entry">Who wants it.</param>
-    /// <param name="mode">What for.</param>
-    /// <param name="passesKept">As if those had given it back who may only keep it.</param>
+    /// <summary>Returns whether the requested mode is compatible with all other holders.</summary>
+    /// <param name="entry">The requesting entry.</param>
+    /// <param name="mode">The requested mode.</param>
+    /// <param name="passesKept">Whether to ignore holders that may only be caching the lock.</param>
     public bool IsFreeFor(LockEntry entry, LockMode mode, bool passesKept = false)
     {
-        var slots = entry.Held is null ? entry.Slots : 1;   // another mode is wanted alone
+        var slots = entry.Held is null ? entry.Slots : 1;   // a conversion does not share slots
         var beside = 0;
         for (var holder = _holders.First; holder is not null; holder = holder.Next)
         {
-            if (holder == entry || LockModes.AreCompatible(holder.Held!.Value, mode) || (passesKept && holder is { Keeps: true, Owner.IsLost: false })) continue;   // holders hold
+            if (holder == entry || LockModes.AreCompatible(holder.Held!.Value, mode) || (passesKept && holder is { Keeps: true, Owner.IsLost: false })) continue;   // a holder always has a held mode
             if (holder.Slots == 1 || ++beside >= slots) return false;
         }
 
         return true;
     }
 
-    /// <summary>Somebody who is in the view has it in a way that shows that nobody outside has what a certain grant would disturb.</summary>
+    /// <summary>Returns whether a holder in the view has a mode which proves that no node outside the view holds the lock in a mode that conflicts with this grant.</summary>
     public bool IsVouchedFor(LockEntry entry, LockMode mode)
     {
         for (var holder = _holders.First; holder is not null; holder = holder.Next)
         {
-            // Of himself he knows only that he gets no more than he has.
-            if (holder is { Owner.IsLost: false, Slots: 1 } && LockModes.HasFencingToken(holder.Held!.Value) && (holder != entry || LockModes.IsNoStrongerThan(mode, holder.Held.Value))) return true;   // holders hold
+            // The requester's own hold is proof only if the new mode is no stronger than the held one.
+            if (holder is { Owner.IsLost: false, Slots: 1 } && LockModes.HasFencingToken(holder.Held!.Value) && (holder != entry || LockModes.IsNoStrongerThan(mode, holder.Held.Value))) return true;   // a holder always has a held mode
         }
 
         return false;
     }
 
-    /// <summary>Ordinal, and so the same everywhere.</summary>
+    /// <summary>Orders locks by name with ordinal comparison, so that all nodes use the same order.</summary>
     public sealed class ByName : IComparer<LockQueue>
     {
         public int Compare(LockQueue? x, LockQueue? y) => string.CompareOrdinal(x?.Name, y?.Name);
     }
 }
 
-/// <summary>Entries in an order, each in one such list at a time. It costs a name that one program has, and nobody wants, next to nothing.</summary>
+/// <summary>An intrusive linked list of lock entries; an entry is in one list at a time. It needs almost no memory for a lock with one holder and no waiters.</summary>
 internal struct EntryList
 {
-    /// <summary>Its <see cref="LockEntry.Previous"/> is the last one.</summary>
+    /// <summary>The first entry, whose <see cref="LockEntry.Previous"/> points to the last entry.</summary>
     public LockEntry? First { get; private set; }
 
     public readonly IEnumerable<LockEntry> All
@@ -93,12 +93,12 @@ internal struct EntryList
         }
     }
 
-    /// <summary>Those before one of the list, from the nearest on.</summary>
+    /// <summary>Returns the entries that precede the given list entry, nearest first.</summary>
     public readonly IEnumerable<LockEntry> Before(LockEntry entry)
     {
         while (entry != First)
         {
-            entry = entry.Previous!;   // it is in the list
+            entry = entry.Previous!;   // not null for an entry in the list
             yield return entry;
         }
     }
@@ -107,14 +107,14 @@ internal struct EntryList
     {
         entry.Next = null;
         if (First is null) First = entry;
-        else (entry.Previous, First.Previous!.Next) = (First.Previous, entry);   // the first one has the last
+        else (entry.Previous, First.Previous!.Next) = (First.Previous, entry);   // the first entry's Previous is the last entry
         First.Previous = entry;
     }
 
     public void Remove(LockEntry entry)
     {
         if (entry == First) First = entry.Next;
-        else entry.Previous!.Next = entry.Next;   // it is in the list
+        else entry.Previous!.Next = entry.Next;   // not null for an entry in the list
         if ((entry.Next ?? First) is { } hasPrevious) hasPrevious.Previous = entry.Previous;
         (entry.Previous, entry.Next) = (null, null);
     }

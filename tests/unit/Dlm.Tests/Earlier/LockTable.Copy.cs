@@ -4,27 +4,26 @@ using Membership.Quorum;
 namespace Membership.Dlm.Tests.Earlier;
 
 /// <content>
-/// How the table gets to a member that needs it: written piece by piece as it was at one place, while it goes on changing. What changes before its turn is written first.
-/// A piece is a list of places at names, each on its own, so that it may end anywhere.
+/// Transfers a snapshot of the table to a member that needs it. The snapshot holds the state at one log position and is written in chunks while the table keeps changing. A lock that is about to change before its turn is serialized first. A chunk is a list of self-contained lock entries, so it can end after any entry.
 /// </content>
 internal sealed partial class LockTable
 {
-    private readonly Queue<byte[]> _written = new();                                 // and not sent yet
-    private readonly HashSet<string> _early = new(StringComparer.Ordinal);           // names written before their turn, or new since
-    private string? _writtenUpTo;                                                    // null: nobody needs a copy
+    private readonly Queue<byte[]> _written = new();                                 // entries that are serialized but not sent yet
+    private readonly HashSet<string> _early = new(StringComparer.Ordinal);           // locks serialized ahead of their turn, or created after the snapshot began
+    private string? _writtenUpTo;                                                    // null if no snapshot is in progress
     private LockQueue? _read;
 
-    /// <summary>Tells this state from another one; the same for the same state.</summary>
+    /// <summary>A hash of the table's state, used to detect divergence. Equal states have equal digests.</summary>
     public ulong Digest => _owners.Values.SelectMany(static owner => owner.Locks.Values).Aggregate(0UL, static (sum, entry) => unchecked(sum + DigestOf(entry)));
 
-    /// <summary>The table as it is now will be asked for.</summary>
+    /// <summary>Starts a snapshot of the table's current state.</summary>
     public void BeginCopy()
     {
         EndCopy();
         _writtenUpTo = "";
     }
 
-    /// <summary>Nobody needs it any more.</summary>
+    /// <summary>Ends the snapshot in progress and discards its buffers.</summary>
     public void EndCopy()
     {
         _writtenUpTo = null;
@@ -32,11 +31,11 @@ internal sealed partial class LockTable
         _early.Clear();
     }
 
-    /// <summary>Writes the next piece, of about so many bytes. True: there is no more.</summary>
+    /// <summary>Writes the next snapshot chunk of about the given size in bytes. Returns true if it was the last chunk.</summary>
     public bool WritePiece(StateWriter writer, int bytes)
     {
         if (IsFilled(writer, bytes)) return false;
-        foreach (var next in After(_writtenUpTo!))   // a copy was begun
+        foreach (var next in After(_writtenUpTo!))   // not null while a snapshot is in progress
         {
             if (!_early.Remove(next.Name)) WriteAll(next);
             _writtenUpTo = next.Name;
@@ -47,7 +46,7 @@ internal sealed partial class LockTable
         return true;
     }
 
-    /// <summary>Takes a piece into a table that has nothing but earlier ones. Senseless bytes: the reader has failed.</summary>
+    /// <summary>Reads a snapshot chunk into a table that contains only the earlier chunks. Malformed input marks the reader as failed.</summary>
     public void ReadPiece(ref StateReader reader)
     {
         while (!reader.HasFailed && !reader.IsComplete)
@@ -58,7 +57,7 @@ internal sealed partial class LockTable
         }
     }
 
-    /// <summary>Called before a name changes.</summary>
+    /// <summary>Serializes a lock's current state if the snapshot in progress still needs it. Called before the lock changes.</summary>
     private void Remember(LockQueue queue)
     {
         if (_writtenUpTo is not null && string.CompareOrdinal(queue.Name, _writtenUpTo) > 0 && _early.Add(queue.Name)) WriteAll(queue);
@@ -68,7 +67,7 @@ internal sealed partial class LockTable
     {
         var isFirst = true;
 
-        // Those who convert come in the order in which they wait.
+        // Converting holders are written in the order in which they wait.
         foreach (var entry in queue.Holders.All.Where(static entry => entry.Wanted is null).Concat(queue.Converting).Concat(queue.Waiting.All))
         {
             var writer = new StateWriter();
@@ -132,7 +131,7 @@ internal sealed partial class LockTable
         return writer.Length >= bytes;
     }
 
-    /// <summary>Of all that may change while a request lives.</summary>
+    /// <summary>Hashes everything that can change during the lifetime of a lock entry.</summary>
     private static ulong DigestOf(LockEntry entry)
     {
         var (held, wanted) = (entry.Held is { } has ? (ulong)has + 1 : 0, entry.Wanted is { } wants ? (ulong)wants + 1 : 0);

@@ -3,10 +3,9 @@ using Membership.Replication;
 
 namespace Membership.Dlm.Tests.Earlier;
 
-/// <summary>All locks as every member of the primary view knows them.</summary>
+/// <summary>The lock table that every member of the primary view replicates. Frozen copy from the first release with locks, used to test rolling upgrades.</summary>
 /// <remarks>
-/// Invariant DLM-1: whoever holds a name holds it in modes that go together. A new holder comes only where nobody outside the view can have the name: the view is clear, or somebody in it has or had it in a way that
-/// keeps all others out. What happens is said once, in the order in which it happens, for every session; each node tells its own. How the table gets to a member that needs it: LockTable.Copy.cs.
+/// Invariant DLM-1: all holders of a lock have compatible modes. A lock is granted only if no node outside the view can hold it: either all earlier leases have expired, or a member holds or held it in a mode that excludes all others. Each event is emitted once, in order, for the sessions of all nodes, and each node notifies only its own. See LockTable.Copy.cs for the snapshot transfer.
 /// </remarks>
 internal sealed partial class LockTable
 {
@@ -17,37 +16,37 @@ internal sealed partial class LockTable
     private LogPosition _place;
     private bool _isParted;
 
-    /// <summary>What sessions have to hear; whoever reads it empties it.</summary>
+    /// <summary>The events to deliver to sessions. The consumer clears the list.</summary>
     public List<LockEvent> News { get; } = [];
 
-    /// <summary>Nobody outside the view holds anything.</summary>
+    /// <summary>Whether all earlier leases have expired, so that no node outside the view holds a lock.</summary>
     public bool IsClear { get; private set; }
 
     public IEnumerable<LockQueue> Queues => _queues;
 
     public bool IsEmpty => _queues.Count == 0;
 
-    /// <summary>Places of sessions at names.</summary>
+    /// <summary>The total number of lock entries, held or waiting.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Names after this one, ascending.</summary>
+    /// <summary>Returns the locks whose names sort after the given name, in ascending order.</summary>
     public IEnumerable<LockQueue> After(string name) =>
         _queues.Max is { } last && string.CompareOrdinal(name, last.Name) < 0 ? _queues.GetViewBetween(new LockQueue(name), last).Where(queue => queue.Name != name) : [];
 
     public LockQueue? Find(string name) => _queues.TryGetValue(new LockQueue(name), out var queue) ? queue : null;
 
-    /// <summary>The lock that a session named so; null: there is none any more, or not yet.</summary>
+    /// <summary>Returns the session's entry with this request number, or null if it has ended or does not exist yet.</summary>
     public LockEntry? Find(SessionId session, ulong request) => _owners.TryGetValue(session, out var owner) ? owner.Locks.GetValueOrDefault(request) : null;
 
-    /// <summary>All that a session has or waits for, in no order.</summary>
+    /// <summary>Returns all entries that a session holds or waits for, in no particular order.</summary>
     public IEnumerable<LockEntry> LocksOf(SessionId session) => _owners.TryGetValue(session, out var owner) ? owner.Locks.Values : [];
 
-    /// <summary>A primary view begins.</summary>
-    /// <param name="place">Where.</param>
-    /// <param name="members">Each with its boot.</param>
-    /// <param name="sessions">Those that their nodes speak for: what they have was theirs without a break.</param>
-    /// <param name="interrupted">As these, but the lease of their node was over meanwhile: they wait still, and have nothing.</param>
-    /// <param name="isClear">Nobody outside the view holds anything.</param>
+    /// <summary>Starts a primary view.</summary>
+    /// <param name="place">The log position at which the view starts.</param>
+    /// <param name="members">The members, each with its incarnation.</param>
+    /// <param name="sessions">The sessions that members report as having held their locks without interruption.</param>
+    /// <param name="interrupted">The reported sessions whose node's lease expired in the meantime. They lose their held locks but keep their waiting requests.</param>
+    /// <param name="isClear">Whether all earlier leases have expired, so that no node outside the view holds a lock.</param>
     public void BeginView(LogPosition place, IEnumerable<KeyValuePair<NodeId, ulong>> members, IReadOnlySet<SessionId> sessions, IReadOnlySet<SessionId> interrupted, bool isClear)
     {
         (_place, IsClear, _isParted) = (place, isClear, false);
@@ -57,7 +56,7 @@ internal sealed partial class LockTable
         foreach (var owner in _owners.Values.Where(owner => interrupted.Contains(owner.Id)).ToList()) EndHeld(owner);
         foreach (var owner in _owners.Values.Where(static owner => owner.IsLost).ToList())
         {
-            // Who is here and does not speak for it knows that its time has ended. Of all others nobody knows: what they have stays with them until the view is clear.
+            // If the session's daemon is a member and does not report it, the session's lease has expired. Any other session may still be active, so it keeps its locks until all earlier leases have expired.
             if (isClear || (_boots.TryGetValue(owner.Id.Node, out var boot) && boot == owner.Id.Incarnation)) End(owner);
             else EndWaiting(owner);
         }
@@ -65,7 +64,7 @@ internal sealed partial class LockTable
         SettleAll();
     }
 
-    /// <summary>From here on nobody outside the view holds anything.</summary>
+    /// <summary>Records that all earlier leases have expired, so that no node outside the view holds a lock any more.</summary>
     public void Cleared(LogPosition place)
     {
         (_place, IsClear) = (place, true);
@@ -73,7 +72,7 @@ internal sealed partial class LockTable
         SettleAll();
     }
 
-    /// <summary>A node outside may hold something for as long as it is away.</summary>
+    /// <summary>Records that a node outside the view may hold locks for as long as the partition lasts.</summary>
     public void Parted(LogPosition place)
     {
         (_place, _isParted) = (place, true);
@@ -83,7 +82,7 @@ internal sealed partial class LockTable
     public void Apply(LogPosition place, NodeId sender, LockOperation operation)
     {
         _place = place;
-        if (!_boots.TryGetValue(sender, out var boot)) return;   // it has gone meanwhile, and all that it had with it
+        if (!_boots.TryGetValue(sender, out var boot)) return;   // the sender has left the view in the meantime, together with its sessions
         var session = new SessionId(sender, boot, operation.Session);
         switch (operation)
         {
@@ -108,7 +107,7 @@ internal sealed partial class LockTable
                 break;
             case LockOperation.Revoke revoke when _boots.TryGetValue(revoke.Node, out var itsBoot): Revoke(new SessionId(revoke.Node, itsBoot, revoke.Session)); break;
             case LockOperation.Resume resume: Resume(session, resume.Former); break;
-            default: break;   // about something that has ended meanwhile
+            default: break;   // the operation refers to a lock or session that has ended in the meantime
         }
     }
 
@@ -119,8 +118,7 @@ internal sealed partial class LockTable
     }
 
     /// <summary>
-    /// A program goes on at another node with what it has here. Only while the old one is a member: what that gives to others it gives in this order. Of a node outside nobody knows: it may be on the side that has the votes still, find
-    /// the program silent, and give its locks away.
+    /// Migrates a client's locks to its new session on another node. This is allowed only while the former node is a member, because its grants are then in the same total order. A node outside the view may still be in a quorate partition, see the client's lease expire and reassign its locks.
     /// </summary>
     private void Resume(SessionId session, SessionId former)
     {
@@ -155,8 +153,8 @@ internal sealed partial class LockTable
         var queue = entry.Queue;
         Remember(queue);
 
-        // Whoever holds what another one in the queue waits for would wait for him, and he for it.
-        var isDeadlock = queue.Converting.Any(other => !LockModes.AreCompatible(other.Wanted!.Value, entry.Held!.Value));   // who converts holds and wants
+        // Conversion deadlock: an earlier converter waits for this holder, and this holder would queue behind it.
+        var isDeadlock = queue.Converting.Any(other => !LockModes.AreCompatible(other.Wanted!.Value, entry.Held!.Value));   // a converting entry has both a held and a wanted mode
         entry.Wanted = asked.Mode;
         if (queue.Converting.Count == 0 && MayHave(entry, asked.Mode))
         {
@@ -173,7 +171,7 @@ internal sealed partial class LockTable
         Settle(queue);
     }
 
-    /// <summary>From here on others wait for this one's work, and no longer for its word.</summary>
+    /// <summary>Marks a cached lock as in use. Waiters then wait for the holder's work unit to finish, no longer just for its reply.</summary>
     private void Use(LockEntry entry)
     {
         Remember(entry.Queue);
@@ -182,7 +180,7 @@ internal sealed partial class LockTable
         Settle(entry.Queue);
     }
 
-    /// <summary>More may wait for this one than before. What its work itself waits for is refused, where that would wait for it.</summary>
+    /// <summary>Refuses the waiting requests of this entry's work unit that are now part of a deadlock. Called when the entry may block more waiters than before.</summary>
     private void BreakCircles(LockEntry entry)
     {
         while (Circle.Of(entry) is { } circle)
@@ -192,7 +190,7 @@ internal sealed partial class LockTable
         }
     }
 
-    /// <summary>Nobody has it in a mode that keeps this one out, neither here nor outside the view.</summary>
+    /// <summary>Returns whether the mode can be granted, which requires that no holder inside or outside the view has a conflicting mode.</summary>
     private bool MayHave(LockEntry entry, LockMode mode) =>
         entry.Queue.IsFreeFor(entry, mode) && (IsClear || mode == LockMode.Null || entry.Queue.GivenBackIn == _place.Era || entry.Queue.IsVouchedFor(entry, mode));
 
@@ -201,7 +199,7 @@ internal sealed partial class LockTable
         var queue = entry.Queue;
         Remember(queue);
         var keepsOut = LockModes.HasFencingToken(mode);
-        if (keepsOut && (entry.Held is not { } held || !LockModes.HasFencingToken(held) || !LockModes.IsNoStrongerThan(mode, held))) entry.Token = (_place.Era << 32) | _place.Step;   // an era ends before its steps need more
+        if (keepsOut && (entry.Held is not { } held || !LockModes.HasFencingToken(held) || !LockModes.IsNoStrongerThan(mode, held))) entry.Token = (_place.Era << 32) | _place.Step;   // an era ends before its step count exceeds 32 bits
         if (entry.Held is null)
         {
             queue.Waiting.Remove(entry);
@@ -217,7 +215,7 @@ internal sealed partial class LockTable
         News.Add(new LockEvent(entry.Owner.Id, entry.Request, LockEventKind.Granted, mode, keepsOut ? entry.Token : 0, queue.Value, queue.IsInDoubt));
     }
 
-    /// <summary>It gets nothing new. What it holds it has still.</summary>
+    /// <summary>Refuses a request. A mode that the entry already holds is kept.</summary>
     private void Refuse(LockEntry entry, LockEventKind why, string? circle = null)
     {
         News.Add(new LockEvent(entry.Owner.Id, entry.Request, why, DeadlockDescription: circle));
@@ -225,13 +223,13 @@ internal sealed partial class LockTable
         else StopWaiting(entry);
     }
 
-    /// <summary>Gives a name to whoever is next, as long as there is one who may have it.</summary>
+    /// <summary>Grants a lock to its waiters in queue order until one of them has to keep waiting.</summary>
     private void Settle(LockQueue queue)
     {
         for (var next = queue.Next; next is not null; next = queue.Next)
         {
-            // Who only tries waits behind nobody.
-            if (MayHave(next, next.Wanted!.Value)) Grant(next, next.Wanted.Value);   // who is next wants something
+            // A try-lock never waits behind another request.
+            if (MayHave(next, next.Wanted!.Value)) Grant(next, next.Wanted.Value);   // a waiter always has a wanted mode
             else if (queue.Waiting.First is { IsTrying: true } trying && (trying != next || !IsUndecided(trying))) Refuse(trying, LockEventKind.Busy);
             else
             {
@@ -245,9 +243,9 @@ internal sealed partial class LockTable
         if (!isHeld && !queue.IsUnsettled) _queues.Remove(queue);
     }
 
-    /// <summary>Its answer is on the way: by the word of those who may only keep the lock, or when it is known whether somebody outside has it.</summary>
+    /// <summary>Returns whether a try-lock's result is still open: it depends on the replies of caching holders, or on whether a node outside the view holds the lock.</summary>
     private bool IsUndecided(LockEntry entry) =>
-        entry.Queue.IsFreeFor(entry, entry.Wanted!.Value, passesKept: true) && (IsClear || !_isParted || !entry.Queue.IsFreeFor(entry, entry.Wanted.Value));   // who tries wants something
+        entry.Queue.IsFreeFor(entry, entry.Wanted!.Value, passesKept: true) && (IsClear || !_isParted || !entry.Queue.IsFreeFor(entry, entry.Wanted.Value));   // a pending try-lock always has a wanted mode
 
     private void Note(LockQueue queue, bool isUnsettled)
     {
@@ -266,7 +264,7 @@ internal sealed partial class LockTable
     {
         for (var holder = queue.Holders.First; holder is not null; holder = holder.Next)
         {
-            if (holder == entry || holder.IsAsked || holder.Owner.IsLost || LockModes.AreCompatible(holder.Held!.Value, entry.Wanted!.Value)) continue;   // holders hold, and who is next wants
+            if (holder == entry || holder.IsAsked || holder.Owner.IsLost || LockModes.AreCompatible(holder.Held!.Value, entry.Wanted!.Value)) continue;   // a holder has a held mode, and a waiter has a wanted mode
             holder.IsAsked = true;
             News.Add(new LockEvent(holder.Owner.Id, holder.Request, LockEventKind.Wanted, entry.Wanted.Value));
         }
@@ -298,7 +296,7 @@ internal sealed partial class LockTable
         entry.Wanted = null;
     }
 
-    /// <summary>A session has nothing any more. Its names are settled when all that ends at this place has ended: who gets them must not depend on who is looked at first.</summary>
+    /// <summary>Removes all entries of a session. Waiters are served only after all removals at this log position, so that grants do not depend on the order of the removals.</summary>
     private void End(LockOwner owner)
     {
         foreach (var entry in owner.Locks.Values.ToList())
@@ -308,7 +306,7 @@ internal sealed partial class LockTable
         }
     }
 
-    /// <summary>As <see cref="End(LockOwner)"/>, for all that a session has. Others may have had it meanwhile, and have it still.</summary>
+    /// <summary>Like <see cref="End(LockOwner)"/>, but removes only the held locks. Other sessions may have acquired them in the meantime and may still hold them.</summary>
     private void EndHeld(LockOwner owner)
     {
         foreach (var entry in owner.Locks.Values.Where(static entry => entry.Held is not null).ToList()) End(entry);
@@ -321,7 +319,7 @@ internal sealed partial class LockTable
         Note(entry.Queue, isUnsettled: true);
     }
 
-    /// <summary>As <see cref="End(LockOwner)"/>, for all that a session has not got yet.</summary>
+    /// <summary>Like <see cref="End(LockOwner)"/>, but cancels only the session's waiting requests.</summary>
     private void EndWaiting(LockOwner owner)
     {
         foreach (var entry in owner.Locks.Values.Where(static entry => entry.Wanted is not null).ToList())
