@@ -2,7 +2,7 @@ using Membership.V1;
 
 namespace Membership.Namespaces;
 
-/// <summary>One node: its daemon, when one runs, and what it leaves on disk.</summary>
+/// <summary>A node of a <see cref="NamespaceCluster"/>: its daemon process, if one is running, and its files on disk.</summary>
 public sealed class ClusterNode : IDisposable
 {
     private readonly NamespaceCluster _cluster;
@@ -24,49 +24,49 @@ public sealed class ClusterNode : IDisposable
         }
     }
 
-    /// <summary>Node id, from 1.</summary>
+    /// <summary>The node id, starting at 1.</summary>
     public int Id { get; }
 
-    /// <summary>Configured name.</summary>
+    /// <summary>The node's name in the configuration.</summary>
     public string Name => $"{_cluster.Plan.NodeNamePrefix}{Id}";
 
-    /// <summary>The configuration file its daemon is started with: the cluster's, or a copy beside files of this node alone.</summary>
+    /// <summary>The configuration file that the daemon starts with: the cluster's shared file, or a copy in a directory with node-specific files.</summary>
     public string ConfigurationPath { get; set; }
 
-    /// <summary>Where the daemon keeps what must survive it.</summary>
+    /// <summary>The directory for the daemon's persistent state.</summary>
     public string StateDirectory => Path.Combine(_cluster.Folder, $"state{Id}");
 
-    /// <summary>Its Unix socket.</summary>
+    /// <summary>The path of the daemon's Unix socket.</summary>
     public string SocketPath => Path.Combine(_cluster.Folder, $"n{Id}.sock");
 
-    /// <summary>The run in progress or the last one.</summary>
-    /// <exception cref="InvalidOperationException">It was never started.</exception>
+    /// <summary>The running daemon process, or the most recent one.</summary>
+    /// <exception cref="InvalidOperationException">The node was never started.</exception>
     public DaemonProcess Daemon => _runs.Count > 0 ? _runs[^1] : throw new InvalidOperationException($"{Name} was never started");
 
-    /// <summary>The last line its daemon wrote; empty when it wrote nothing.</summary>
+    /// <summary>The last line that the daemon logged, or an empty string if it logged nothing.</summary>
     public string LastLine => _runs.Count > 0 && Daemon.Lines is [.., var last] ? last.Text : "";
 
-    /// <summary>All runs, oldest first.</summary>
+    /// <summary>All daemon processes that were started for this node, oldest first.</summary>
     public IReadOnlyList<DaemonProcess> Runs => _runs;
 
-    /// <summary>True while its daemon runs.</summary>
+    /// <summary>True while the node's daemon is running.</summary>
     public bool IsRunning => _runs.Count > 0 && Daemon.IsRunning;
 
-    /// <summary>Calls to the daemon; connects by itself.</summary>
+    /// <summary>The gRPC client for the node's daemon. It connects on demand.</summary>
     public NodeApi Api => _api ??= new NodeApi(SocketPath);
 
-    /// <summary>Starts the daemon; does not wait for it.</summary>
+    /// <summary>Starts the daemon without waiting for it to become ready.</summary>
     public void Start(params ReadOnlySpan<string> moreArguments)
     {
-        if (IsRunning) throw new InvalidOperationException($"{Name} runs already");
+        if (IsRunning) throw new InvalidOperationException($"{Name} is already running");
         _runs.Add(DaemonProcess.StartProgram(DaemonProgram.Daemon, _cluster.Network.Namespace(Id), _cluster.Errors,
             ["--config", ConfigurationPath, "--node", Name, "--state-dir", StateDirectory, "--socket", SocketPath, .. moreArguments]));
     }
 
-    /// <summary>The regular view in force; null when the daemon does not answer or has none yet.</summary>
+    /// <summary>Returns the current regular view, or null if the daemon does not respond or has no view yet.</summary>
     public async Task<View?> ViewAsync() => (await Api.TryGetStatusAsync())?.View;
 
-    /// <summary>Ends the daemon, releases the socket's connection and the state directory's mount.</summary>
+    /// <summary>Stops the daemon, closes the API connection and unmounts the state directory.</summary>
     public void Dispose()
     {
         foreach (var run in _runs) run.Dispose();

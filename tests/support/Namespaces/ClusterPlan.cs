@@ -2,42 +2,42 @@ using System.Security.Cryptography;
 
 namespace Membership.Namespaces;
 
-/// <summary>What kind of cluster to build.</summary>
+/// <summary>The options for building a <see cref="NamespaceCluster"/>.</summary>
 public sealed record ClusterPlan
 {
-    /// <summary>Number of nodes, named <see cref="NodeNamePrefix"/> and their number.</summary>
+    /// <summary>The number of nodes. Each is named <see cref="NodeNamePrefix"/> followed by its id.</summary>
     public int Nodes { get; init; } = 3;
 
-    /// <summary>Links of each node.</summary>
+    /// <summary>The number of network links per node.</summary>
     public int Links { get; init; } = 1;
 
-    /// <summary>Namespaces on the same bridges that belong to no node.</summary>
+    /// <summary>The number of extra hosts (namespaces) that are attached to the same bridges but are not cluster nodes.</summary>
     public int Strangers { get; init; }
 
-    /// <summary>Value of <c>timing</c> in the configuration.</summary>
+    /// <summary>The value of <c>timing</c> in the configuration file.</summary>
     public string Timing { get; init; } = "lan";
 
     /// <summary>Name of the cluster.</summary>
     public string ClusterName { get; init; } = "e2e";
 
-    /// <summary>Start of each node's name.</summary>
+    /// <summary>The prefix of every node name.</summary>
     public string NodeNamePrefix { get; init; } = "n";
 
-    /// <summary>The cluster's secret, 32 bytes.</summary>
+    /// <summary>The cluster key, 32 bytes long.</summary>
     public byte[] Secret { get; init; } = RandomNumberGenerator.GetBytes(32);
 
-    /// <summary>Value of <c>quorum</c> in the configuration.</summary>
+    /// <summary>The value of <c>quorum</c> in the configuration file.</summary>
     public string Quorum { get; init; } = "{ mode: majority }";
 
-    /// <summary>Further top-level lines of the configuration.</summary>
+    /// <summary>Additional top-level YAML lines for the configuration file.</summary>
     public string MoreConfiguration { get; init; } = "";
 
-    /// <summary>The configuration has resources, so each daemon starts a keeper.</summary>
+    /// <summary>True if the configuration has resources, in which case each daemon starts a keeper.</summary>
     public bool HasResources => MoreConfiguration.Contains("resources:", StringComparison.Ordinal);
 
-    /// <summary>Not null: state directories are file systems of this size in memory.</summary>
+    /// <summary>If set, each state directory is a tmpfs of this size, for example <c>64k</c>.</summary>
     public string? StateDirectorySize { get; init; }
 
-    /// <summary>Port of all links.</summary>
+    /// <summary>The port that all links use.</summary>
     public int Port { get; init; } = 5405;
 }

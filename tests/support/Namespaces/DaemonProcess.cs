@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Membership.Namespaces;
 
-/// <summary>One run of <c>membershipd</c>: its process id, its log and how it ended.</summary>
+/// <summary>A <c>membershipd</c> process started by a test, with its process id, log and exit code.</summary>
 public sealed class DaemonProcess : IDisposable
 {
     /// <summary>How long to wait for the end of the log. A keeper that the daemon started keeps the pipe open.</summary>
@@ -20,13 +20,13 @@ public sealed class DaemonProcess : IDisposable
     private DaemonProcess(Process process, UnexpectedErrors? errors) =>
         (_process, _errors, _ownsErrors) = (process, errors ?? new(), errors is null);
 
-    /// <summary>Starts the daemon inside a namespace, or in this one when <paramref name="networkNamespace"/> is null.</summary>
-    /// <remarks>Disposing it throws if it has logged an unexpected exception.</remarks>
+    /// <summary>Starts the daemon in the given network namespace, or in the current one if <paramref name="networkNamespace"/> is null.</summary>
+    /// <remarks>Disposing the result throws if the daemon has logged an unexpected exception.</remarks>
     public static DaemonProcess Start(string? networkNamespace, params ReadOnlySpan<string> arguments) =>
         StartProgram(DaemonProgram.Daemon, networkNamespace, errors: null, arguments);
 
-    /// <summary>Starts the daemon of another build.</summary>
-    /// <param name="errors">Collects its unexpected exceptions for the caller to check; null: disposing the process checks them.</param>
+    /// <summary>Starts a specific daemon executable, for example one from another build.</summary>
+    /// <param name="errors">Collects the daemon's unexpected exceptions for the caller to check. If null, disposing the process checks them.</param>
     public static DaemonProcess StartProgram(string program, string? networkNamespace, UnexpectedErrors? errors,
         params ReadOnlySpan<string> arguments)
     {
@@ -37,7 +37,7 @@ public sealed class DaemonProcess : IDisposable
             RedirectStandardInput = true,
         };
         if (DaemonProgram.DotnetRoot is { } root) start.Environment["DOTNET_ROOT"] = root;
-        // "ip netns exec" becomes the program, so the process id is the daemon's.
+        // "ip netns exec" replaces itself with the program, so the process id is the daemon's.
         if (networkNamespace is not null)
             foreach (var part in new[] { "netns", "exec", networkNamespace, program }) start.ArgumentList.Add(part);
         foreach (var argument in arguments) start.ArgumentList.Add(argument);
@@ -58,10 +58,10 @@ public sealed class DaemonProcess : IDisposable
     /// <summary>Process id.</summary>
     public int Id => _process.Id;
 
-    /// <summary>True until the process has ended.</summary>
+    /// <summary>True until the process has exited.</summary>
     public bool IsRunning => !_process.HasExited;
 
-    /// <summary>Everything it wrote to standard output and standard error so far, with the time since its start.</summary>
+    /// <summary>All lines written to standard output and standard error so far, each with the time since the process started.</summary>
     public IReadOnlyList<(TimeSpan At, string Text)> Lines
     {
         get
@@ -70,30 +70,30 @@ public sealed class DaemonProcess : IDisposable
         }
     }
 
-    /// <summary>The log as one text.</summary>
+    /// <summary>The whole log as a single string with timestamps.</summary>
     public string Log => string.Join('\n', Lines.Select(line => $"{line.At.TotalSeconds,8:0.000} {line.Text}"));
 
-    /// <summary>Ends it at once, as a crash would (SIGKILL).</summary>
+    /// <summary>Kills the daemon with SIGKILL to simulate a crash.</summary>
     public void Kill() => Native.Signal(Id, Native.SignalKill);
 
-    /// <summary>Asks it to leave (SIGTERM).</summary>
+    /// <summary>Requests a clean shutdown with SIGTERM.</summary>
     public void Terminate() => Native.Signal(Id, Native.SignalTerminate);
 
-    /// <summary>Freezes it (SIGSTOP).</summary>
+    /// <summary>Freezes the daemon with SIGSTOP.</summary>
     public void Pause()
     {
         _paused = Native.Signal(Id, Native.SignalStop);
     }
 
-    /// <summary>Lets it go on (SIGCONT).</summary>
+    /// <summary>Resumes a frozen daemon with SIGCONT.</summary>
     public void Resume()
     {
         Native.Signal(Id, Native.SignalContinue);
         _paused = false;
     }
 
-    /// <summary>Waits for the end and returns the exit code.</summary>
-    /// <exception cref="TimeoutException">It still runs; the message has the end of its log.</exception>
+    /// <summary>Waits for the process to exit and returns its exit code.</summary>
+    /// <exception cref="TimeoutException">The process is still running at the deadline. The message includes the end of its log.</exception>
     public async Task<int> ExitAsync(TimeSpan deadline)
     {
         using var limit = new CancellationTokenSource(deadline);
@@ -103,13 +103,13 @@ public sealed class DaemonProcess : IDisposable
         }
         catch (OperationCanceledException)
         {
-            throw new TimeoutException($"daemon {Id} still runs after {deadline.TotalSeconds} s; the end of its log:\n{string.Join('\n', Lines.TakeLast(10).Select(line => line.Text))}");
+            throw new TimeoutException($"daemon {Id} is still running after {deadline.TotalSeconds} s; last log lines:\n{string.Join('\n', Lines.TakeLast(10).Select(line => line.Text))}");
         }
 
         return _process.ExitCode;
     }
 
-    /// <summary>User and system time so far.</summary>
+    /// <summary>The user and system CPU time that the process has used so far.</summary>
     public TimeSpan ProcessorTime
     {
         get
@@ -129,7 +129,7 @@ public sealed class DaemonProcess : IDisposable
         }
     }
 
-    /// <summary>Ends the process if it still runs, and waits until it is gone.</summary>
+    /// <summary>Kills the process if it is still running, and waits for it to exit.</summary>
     public void Stop()
     {
         if (IsRunning)
@@ -138,7 +138,7 @@ public sealed class DaemonProcess : IDisposable
             Kill();
         }
 
-        _process.WaitForExit(int.MaxValue);   // without a limit it would wait for the end of its output too, which a keeper that it started still has
+        _process.WaitForExit(int.MaxValue);   // Without a timeout, this would also wait for the output pipe, which the daemon's keeper keeps open.
     }
 
     /// <summary>Stops the process and reads the rest of its log.</summary>

@@ -2,21 +2,21 @@ using System.Diagnostics;
 
 namespace Membership.Namespaces;
 
-/// <summary>Waits for a state by looking, with a deadline; never for a guessed time.</summary>
+/// <summary>Polls for a condition until a deadline, so that tests need not sleep for a guessed time.</summary>
 public static class Eventually
 {
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(15);
 
-    /// <summary>Looks until the condition holds and returns how long that took.</summary>
-    /// <param name="what">The state, as the end of the sentence "never saw ...".</param>
-    /// <exception cref="TimeoutException">The deadline passed; the message has <paramref name="what"/> and what <paramref name="seen"/> says.</exception>
+    /// <summary>Polls until the condition holds and returns the elapsed time.</summary>
+    /// <param name="what">A description of the expected state, for the timeout message.</param>
+    /// <exception cref="TimeoutException">The deadline passed. The message includes <paramref name="what"/> and the result of <paramref name="seen"/>.</exception>
     public static async Task<TimeSpan> HoldsAsync(string what, TimeSpan deadline, Func<Task<bool>> condition, Func<string>? seen = null)
     {
         var started = Stopwatch.GetTimestamp();
         while (!await condition())
         {
             if (Stopwatch.GetElapsedTime(started) > deadline)
-                throw new TimeoutException($"never saw {what} within {deadline.TotalSeconds:0.##} s{(seen is null ? "" : $"; seen: {seen()}")}");
+                throw new TimeoutException($"timed out after {deadline.TotalSeconds:0.##} s waiting for: {what}{(seen is null ? "" : $"; last observed: {seen()}")}");
             await Task.Delay(Pace);
         }
 

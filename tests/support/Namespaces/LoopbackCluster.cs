@@ -9,11 +9,11 @@ using Membership.V1;
 
 namespace Membership.Namespaces;
 
-/// <summary>Real daemons on addresses of the loopback interface, without root and without a namespace.</summary>
-/// <remarks>Any number of them may run beside each other. What it made is gone after <see cref="DisposeAsync"/>.</remarks>
+/// <summary>A cluster of real daemons on loopback addresses. It needs neither root nor network namespaces.</summary>
+/// <remarks>Any number of these clusters can run concurrently. <see cref="DisposeAsync"/> removes all processes and files.</remarks>
 public sealed class LoopbackCluster : IAsyncDisposable
 {
-    // Below the range the kernel takes for outgoing connections, so that none of those collides later.
+    // These ports are below the kernel's ephemeral range, so that no outgoing connection can take one later.
     private const int PortMin = 20_000;
     private const int PortMax = 32_000;
     private static readonly TimeSpan FormsWithin = TimeSpan.FromSeconds(30);
@@ -27,10 +27,10 @@ public sealed class LoopbackCluster : IAsyncDisposable
     private readonly NodeApi?[] _apis;
     private IssuedCertificate? _authority;
 
-    /// <summary>Writes the configuration; nothing runs yet.</summary>
-    /// <param name="nodes">How many, 1 to 40; named n1, n2 and so on.</param>
-    /// <param name="moreConfiguration">Further top-level lines; <c>{api}</c> becomes the network and port for <c>api.tcp</c>.</param>
-    /// <param name="timing">Value of <c>timing</c>.</param>
+    /// <summary>Writes the configuration and the cluster key. Does not start any daemon.</summary>
+    /// <param name="nodes">The number of nodes, from 1 to 40. They are named n1, n2 and so on.</param>
+    /// <param name="moreConfiguration">Additional top-level YAML lines. <c>{api}</c> is replaced with the network and port for <c>api.tcp</c>.</param>
+    /// <param name="timing">The value of <c>timing</c> in the configuration file.</param>
     public LoopbackCluster(int nodes = 3, string moreConfiguration = "", string timing = "lan")
     {
         (_nodes, _port) = (nodes, FindPort(nodes));
@@ -43,7 +43,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
         Configure([.. Enumerable.Range(1, nodes)]);
     }
 
-    /// <summary>Writes the configuration with these nodes; daemons that run have the one before until they read it.</summary>
+    /// <summary>Rewrites the configuration file with the given nodes. Running daemons keep the old configuration until they reload it.</summary>
     public void Configure(params int[] nodes) => Configure(nodes, votesOfFirst: 1);
 
     /// <inheritdoc cref="Configure(int[])"/>
@@ -54,16 +54,16 @@ public sealed class LoopbackCluster : IAsyncDisposable
         WritePrivate("membership.yaml", yaml.Append(_moreConfiguration).ToString());
     }
 
-    /// <summary>Sends through a node until stopped.</summary>
+    /// <summary>Starts sending messages through a node at a steady rate, until the returned load is stopped.</summary>
     public RingLoad Load(int node, int perSecond) => new(Api(node), perSecond, sizeBytes: 100);
 
-    /// <summary>Configuration, key, certificates, sockets and state directories.</summary>
+    /// <summary>The temporary directory with the configuration, key, certificates, sockets and state directories.</summary>
     public string Folder { get; }
 
-    /// <summary>What <see cref="Start"/> runs: the daemon under test, or that of another build.</summary>
+    /// <summary>The executable that <see cref="Start"/> runs: the daemon under test, or one from another build.</summary>
     public string Program { get; init; } = DaemonProgram.Daemon;
 
-    /// <summary>Further arguments of a node's daemon.</summary>
+    /// <summary>Returns additional command-line arguments for the daemon of a given node.</summary>
     public Func<int, IReadOnlyList<string>> MoreArguments { get; init; } = static _ => [];
 
     /// <summary>
@@ -71,23 +71,23 @@ public sealed class LoopbackCluster : IAsyncDisposable
     /// </summary>
     public UnexpectedErrors Errors { get; } = new();
 
-    /// <summary>Port for clients of other machines.</summary>
+    /// <summary>The TCP port for remote API clients.</summary>
     public int ApiPort => _port + 1;
 
-    /// <summary>All that the daemons wrote, for messages of failed tests.</summary>
+    /// <summary>The combined logs of the daemons, for test failure messages.</summary>
     public string Log => string.Join("\n", _daemons.Select((daemon, node) => daemon is null ? "" : $"--- n{node}\n{daemon.Log}"));
 
-    /// <summary>Unix socket of a node.</summary>
+    /// <summary>Returns the path of a node's Unix socket.</summary>
     public string Socket(int node) => Path.Combine(Folder, $"n{node}.sock");
 
-    /// <summary>Where a node serves clients of other machines, once the configuration says so.</summary>
+    /// <summary>Returns the URI at which a node serves remote clients if <c>api.tcp</c> is configured.</summary>
     public Uri Remote(int node) => new($"https://{Address(node)}:{ApiPort}");
 
-    /// <summary>The running daemon of a node.</summary>
-    /// <exception cref="InvalidOperationException">It does not run.</exception>
-    public DaemonProcess Daemon(int node) => _daemons[node] ?? throw new InvalidOperationException($"n{node} does not run");
+    /// <summary>Returns the running daemon of a node.</summary>
+    /// <exception cref="InvalidOperationException">The node is not running.</exception>
+    public DaemonProcess Daemon(int node) => _daemons[node] ?? throw new InvalidOperationException($"n{node} is not running");
 
-    /// <summary>Makes an authority and one certificate for all nodes, where the daemons look for them.</summary>
+    /// <summary>Creates a CA and one certificate for all nodes, at the paths where the daemons expect them.</summary>
     public void MakeCertificates()
     {
         _authority = CertificateAuthority.Create("loopback authority", DateTimeOffset.UtcNow, TimeSpan.FromDays(2));
@@ -96,10 +96,10 @@ public sealed class LoopbackCluster : IAsyncDisposable
         Issue("node", CertificateUse.Node, [.. Enumerable.Range(1, _nodes).Select(Address)]);
     }
 
-    /// <summary>A certificate for a client of this name.</summary>
+    /// <summary>Issues a client certificate with the given name.</summary>
     public TlsFiles MakeClient(string name) => Issue(name, CertificateUse.Client, []);
 
-    /// <summary>Starts a node; does not wait for it.</summary>
+    /// <summary>Starts a node's daemon without waiting for it to become ready.</summary>
     public void Start(int node)
     {
         var state = Path.Combine(Folder, $"state{node}");
@@ -110,25 +110,25 @@ public sealed class LoopbackCluster : IAsyncDisposable
         lock (_runs) _runs.Add(daemon);
     }
 
-    /// <summary>Starts all nodes and waits until they are one quorate view.</summary>
+    /// <summary>Starts all nodes and waits until they have formed one quorate view.</summary>
     public async Task StartAllAsync()
     {
         for (var node = 1; node <= _nodes; node++) Start(node);
         await FormAsync();
     }
 
-    /// <summary>SIGKILL.</summary>
+    /// <summary>Kills a node's daemon with SIGKILL and waits for it to exit.</summary>
     public void Kill(int node)
     {
         _daemons[node]?.Stop();
         _daemons[node] = null;
     }
 
-    /// <summary>Cuts a node off from all others, in one direction or in both, or heals that. Its daemon needs <c>--allow-fault-injection</c>.</summary>
+    /// <summary>Isolates a node from all others in one or both directions, or reconnects it. The daemon must run with <c>--allow-fault-injection</c>.</summary>
     public async Task CutAsync(int node, bool isCut = true, Direction direction = Direction.Unspecified) =>
         await Api(node).Faults.SetFaultsAsync(new SetFaultsRequest { Faults = { isCut ? [new Fault { Loss = 1, Direction = direction }] : Array.Empty<Fault>() } });
 
-    /// <summary>Waits until every node that runs is in one quorate view with all of them.</summary>
+    /// <summary>Waits until all running nodes are members of the same quorate view.</summary>
     public async Task FormAsync()
     {
         var running = Enumerable.Range(1, _nodes).Where(node => _daemons[node] is not null).ToArray();
@@ -150,24 +150,24 @@ public sealed class LoopbackCluster : IAsyncDisposable
         }
         finally
         {
-            if (Directory.Exists(Folder)) Directory.Delete(Folder, recursive: true);   // disposing again does nothing
+            if (Directory.Exists(Folder)) Directory.Delete(Folder, recursive: true);   // The check makes a second disposal harmless.
         }
 
         Errors.ThrowIfAny();
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>What a node says now; null where it does not answer.</summary>
+    /// <summary>Returns a node's current status, or null if its daemon does not respond.</summary>
     public Task<GetStatusResponse?> StatusAsync(int node) => Api(node).TryGetStatusAsync();
 
-    /// <summary>What each node says now.</summary>
+    /// <summary>Returns the current status of every node, with null for those that do not respond.</summary>
     public Task<GetStatusResponse?[]> StatusesAsync() => Task.WhenAll(Enumerable.Range(1, _nodes).Select(StatusAsync));
 
     private NodeApi Api(int node) => _apis[node] ??= new NodeApi(Socket(node));
 
     private TlsFiles Issue(string name, CertificateUse use, IReadOnlyList<string> alternatives)
     {
-        var authority = _authority ?? throw new InvalidOperationException($"call {nameof(MakeCertificates)} before");
+        var authority = _authority ?? throw new InvalidOperationException($"call {nameof(MakeCertificates)} first");
         using var signer = X509Certificate2.CreateFromPem(authority.CertificatePem, authority.KeyPem);
         var issued = CertificateAuthority.Issue(signer, use, name, alternatives, DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
         var files = new TlsFiles { Authorities = Path.Combine(Folder, "tls", "ca.pem"), Certificate = Path.Combine(Folder, "tls", $"{name}.pem"), Key = Path.Combine(Folder, "tls", $"{name}.key") };

@@ -4,10 +4,10 @@ using Membership.V1;
 namespace Membership.Namespaces;
 
 /// <summary>A cluster of real daemons, each in a network namespace.</summary>
-/// <remarks>Use with <c>await using</c>: what it made is gone afterwards, or disposing throws.</remarks>
+/// <remarks>Use with <c>await using</c>. Disposal removes everything that the cluster created, and throws if anything is left.</remarks>
 public sealed class NamespaceCluster : IAsyncDisposable
 {
-    /// <summary>A first view takes the start of the runtime and one consensus; two busy cores make it slower.</summary>
+    /// <summary>The timeout for the first view. It covers runtime startup and one membership consensus, which are slow on two busy cores.</summary>
     public static readonly TimeSpan FormationLimit = TimeSpan.FromSeconds(20);
 
     private readonly List<RingRecorder> _recorders = [];
@@ -21,7 +21,7 @@ public sealed class NamespaceCluster : IAsyncDisposable
         Nodes = [.. Enumerable.Range(1, plan.Nodes).Select(id => new ClusterNode(this, id))];
     }
 
-    /// <summary>What was asked for.</summary>
+    /// <summary>The options that the cluster was built with.</summary>
     public ClusterPlan Plan { get; }
 
     /// <summary>
@@ -29,25 +29,25 @@ public sealed class NamespaceCluster : IAsyncDisposable
     /// </summary>
     public UnexpectedErrors Errors { get; } = new();
 
-    /// <summary>The wires.</summary>
+    /// <summary>The virtual network that connects the nodes.</summary>
     public VirtualNetwork Network { get; }
 
-    /// <summary>Configuration, key, sockets and state directories.</summary>
+    /// <summary>The temporary directory with the configuration, key, sockets and state directories.</summary>
     public string Folder { get; }
 
     /// <summary>The nodes; index 0 is node 1.</summary>
     public IReadOnlyList<ClusterNode> Nodes { get; }
 
-    /// <summary>The one configuration file of all nodes.</summary>
+    /// <summary>The path of the configuration file that all nodes share.</summary>
     public string ConfigurationPath => Path.Combine(Folder, "membership.yaml");
 
-    /// <summary>The key file.</summary>
+    /// <summary>The path of the cluster key file.</summary>
     public string KeyPath => Path.Combine(Folder, "cluster.key");
 
-    /// <summary>Builds network and files; no daemon runs yet.</summary>
+    /// <summary>Creates the network and the files without starting any daemon.</summary>
     public static NamespaceCluster Prepare(ClusterPlan? plan = null) => new(plan ?? new ClusterPlan());
 
-    /// <summary>Builds everything, starts all daemons and waits until all are in one view.</summary>
+    /// <summary>Creates the cluster, starts all daemons and waits until they are in the same view.</summary>
     public static async Task<NamespaceCluster> StartAsync(ClusterPlan? plan = null)
     {
         var cluster = Prepare(plan);
@@ -64,13 +64,13 @@ public sealed class NamespaceCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Node by its id.</summary>
+    /// <summary>Returns the node with the given id.</summary>
     public ClusterNode Node(int id) => Nodes[id - 1];
 
-    /// <summary>Waits until all nodes are in one and the same view, and returns it.</summary>
+    /// <summary>Waits until all nodes are in the same view, and returns that view.</summary>
     public Task<View> OneViewAsync(TimeSpan deadline) => OneViewAsync(deadline, [.. Nodes]);
 
-    /// <summary>Waits until these nodes, and no others, are in one and the same view, and returns it.</summary>
+    /// <summary>Waits until the given nodes share a view that contains exactly these nodes, and returns that view.</summary>
     public async Task<View> OneViewAsync(TimeSpan deadline, params IReadOnlyList<ClusterNode> members)
     {
         var wanted = members.Select(node => (uint)node.Id).Order().ToArray();
@@ -80,13 +80,13 @@ public sealed class NamespaceCluster : IAsyncDisposable
             views = await Task.WhenAll(members.Select(node => node.ViewAsync()));
             return views.All(view => view is not null && view.Id == views[0]?.Id && view.Members.Select(member => member.Node).SequenceEqual(wanted));
         }, () => Describe(members, views));
-        return views[0] ?? throw new InvalidOperationException("a view was seen a moment ago");
+        return views[0] ?? throw new InvalidOperationException("the view is missing although the wait for it succeeded");
     }
 
-    /// <summary>Records the ordered stream of these nodes from now on, each from its current view.</summary>
+    /// <summary>Starts recording the totally ordered event stream of each given node, beginning with its current view.</summary>
     public Task<IReadOnlyList<RingRecorder>> RecordAsync(params IReadOnlyList<ClusterNode> nodes) => RecordAsync(viewsOnly: false, nodes);
 
-    /// <summary>Records only the views of these nodes from now on, each from its current view.</summary>
+    /// <summary>Starts recording only the view changes of each given node, beginning with its current view.</summary>
     public Task<IReadOnlyList<RingRecorder>> RecordViewsAsync(params IReadOnlyList<ClusterNode> nodes) => RecordAsync(viewsOnly: true, nodes);
 
     private async Task<IReadOnlyList<RingRecorder>> RecordAsync(bool viewsOnly, IReadOnlyList<ClusterNode> nodes)
@@ -97,7 +97,7 @@ public sealed class NamespaceCluster : IAsyncDisposable
         return recorders;
     }
 
-    /// <summary>Logs of all daemons, for the message of a failed test.</summary>
+    /// <summary>Returns the logs of all daemons, for test failure messages.</summary>
     public string Logs()
     {
         var text = new StringBuilder();
@@ -107,8 +107,8 @@ public sealed class NamespaceCluster : IAsyncDisposable
         return text.ToString();
     }
 
-    /// <summary>Ends all daemons and removes network and files. One part that fails does not keep the others from being removed.</summary>
-    /// <exception cref="AggregateException">Something is left behind.</exception>
+    /// <summary>Stops all daemons and removes the network and the files. A failed cleanup step does not prevent the remaining steps.</summary>
+    /// <exception cref="AggregateException">The cleanup was incomplete.</exception>
     /// <exception cref="InvalidOperationException">A daemon has logged an unexpected exception.</exception>
     public async ValueTask DisposeAsync()
     {
@@ -116,7 +116,7 @@ public sealed class NamespaceCluster : IAsyncDisposable
         foreach (var recorder in _recorders) await TryAsync(recorder.DisposeAsync);
         if (Environment.GetEnvironmentVariable("MEMBERSHIP_E2E_LOGS") is { Length: > 0 } logs)
             await TryAsync(async () => await File.AppendAllTextAsync(logs, Logs()));
-        if (Plan.HasResources)   // a keeper, and what it runs, outlives its daemon by ten seconds
+        if (Plan.HasResources)   // A keeper and its resources outlive the daemon by ten seconds.
         {
             foreach (var node in Nodes) Try(() => Network.PowerOff(node.Id));
         }
@@ -165,7 +165,7 @@ public sealed class NamespaceCluster : IAsyncDisposable
         WriteKey(plan.Secret);
     }
 
-    /// <summary>Replaces the key file, mode 0600.</summary>
+    /// <summary>Replaces the cluster key file and gives it mode 0600.</summary>
     public void WriteKey(byte[] secret)
     {
         File.Delete(KeyPath);
@@ -183,6 +183,6 @@ public sealed class NamespaceCluster : IAsyncDisposable
 
     private static string Describe(IReadOnlyList<ClusterNode> nodes, View?[] views) =>
         string.Join("; ", nodes.Select((node, i) => i >= views.Length || views[i] is not { } view
-            ? $"{node.Name} {(node.IsRunning ? "has no view" : "does not run")}, its last words: '{node.LastLine}'"
+            ? $"{node.Name} {(node.IsRunning ? "has no view" : "is not running")}, last log line: '{node.LastLine}'"
             : $"{node.Name} is in {view.Id} of {string.Join(',', view.Members.Select(member => member.Node))}"));
 }

@@ -4,7 +4,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Namespaces;
 
-/// <summary>The system calls that .NET has no name for.</summary>
+/// <summary>Linux system calls that .NET does not expose.</summary>
 public static partial class Native
 {
     public const int SignalKill = 9;
@@ -14,7 +14,7 @@ public static partial class Native
 
     private const int NewNetwork = 0x40000000;
 
-    /// <summary>Sends a signal to a process; false when the process is gone.</summary>
+    /// <summary>Sends a signal to a process. Returns false if the process no longer exists.</summary>
     public static bool Signal(int pid, int signal)
     {
         const int NoSuchProcess = 3;
@@ -29,7 +29,7 @@ public static partial class Native
         if (setns(network, NewNetwork) != 0) throw new Win32Exception(Marshal.GetLastPInvokeError(), "cannot enter the network namespace");
     }
 
-    /// <summary>The effective user id.</summary>
+    /// <summary>Returns the effective user id of this process.</summary>
     public static uint EffectiveUser() => geteuid();
 
     [LibraryImport("libc", SetLastError = true)]

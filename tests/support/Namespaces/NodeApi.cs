@@ -6,7 +6,7 @@ using Membership.V1;
 
 namespace Membership.Namespaces;
 
-/// <summary>Calls to one daemon over its Unix socket (file sockets are seen across network namespaces). Survives restarts of the daemon.</summary>
+/// <summary>A gRPC client for one daemon that keeps working across daemon restarts. It uses the Unix socket, which is reachable from any network namespace.</summary>
 public sealed class NodeApi : IDisposable
 {
     private static readonly TimeSpan CallLimit = TimeSpan.FromSeconds(5);
@@ -15,7 +15,7 @@ public sealed class NodeApi : IDisposable
 
     internal NodeApi(string socketPath)
     {
-        // Not the channel's own business: the handler connects anew whenever the daemon has been restarted.
+        // The HTTP handler, not the channel, manages the connection, so that it reconnects after each daemon restart.
         var handler = new SocketsHttpHandler
         {
             ConnectCallback = async (_, cancellationToken) =>
@@ -39,21 +39,21 @@ public sealed class NodeApi : IDisposable
         Faults = new FaultService.FaultServiceClient(_channel);
     }
 
-    /// <summary>The generated stub.</summary>
+    /// <summary>The generated gRPC client of the membership service.</summary>
     public MembershipService.MembershipServiceClient Ring { get; }
 
-    /// <summary>The generated stub.</summary>
+    /// <summary>The generated gRPC client of the quorum service.</summary>
     public QuorumService.QuorumServiceClient Quorum { get; }
 
-    /// <summary>The generated stub; answers with <c>--allow-fault-injection</c> only.</summary>
+    /// <summary>The generated gRPC client of the fault service, which is available only with <c>--allow-fault-injection</c>.</summary>
     public FaultService.FaultServiceClient Faults { get; }
 
-    /// <summary>Status of the daemon.</summary>
-    /// <exception cref="RpcException">The daemon cannot be reached or refuses.</exception>
+    /// <summary>Returns the daemon's status.</summary>
+    /// <exception cref="RpcException">The daemon is unreachable or rejects the call.</exception>
     public async Task<GetStatusResponse> GetStatusAsync() =>
         await Ring.GetStatusAsync(new GetStatusRequest(), deadline: DateTime.UtcNow + CallLimit);
 
-    /// <summary>Status of the daemon, or null while it cannot be reached.</summary>
+    /// <summary>Returns the daemon's status, or null if the daemon is unreachable.</summary>
     public async Task<GetStatusResponse?> TryGetStatusAsync()
     {
         try
@@ -66,8 +66,8 @@ public sealed class NodeApi : IDisposable
         }
     }
 
-    /// <summary>Sends messages in one go and waits for all receipts.</summary>
-    /// <exception cref="RpcException">The call broke off.</exception>
+    /// <summary>Multicasts messages in a single streaming call and waits for all receipts.</summary>
+    /// <exception cref="RpcException">The call failed.</exception>
     public async Task<IReadOnlyList<Receipt>> SendAsync(IReadOnlyList<byte[]> payloads, DeliveryLevel level = DeliveryLevel.Agreed)
     {
         var (receipts, broken) = await TrySendAsync(payloads, level);
@@ -75,7 +75,7 @@ public sealed class NodeApi : IDisposable
         return receipts.Count == payloads.Count ? receipts : throw new InvalidOperationException($"{receipts.Count} receipts for {payloads.Count} messages");
     }
 
-    /// <summary>Sends messages in one go and waits for all receipts, or those that came before the call broke off, with the reason.</summary>
+    /// <summary>Multicasts messages in a single streaming call and waits for all receipts. If the call fails, returns the receipts so far and the error.</summary>
     public async Task<(IReadOnlyList<Receipt> Receipts, RpcException? Broken)> TrySendAsync(IReadOnlyList<byte[]> payloads, DeliveryLevel level = DeliveryLevel.Agreed)
     {
         using var call = Ring.Multicast();
@@ -97,7 +97,7 @@ public sealed class NodeApi : IDisposable
         }
         catch (Exception e) when (e is RpcException or InvalidOperationException)
         {
-            // The call is over; the reader has the reason.
+            // The call has ended. The reading task reports the cause.
         }
 
         try

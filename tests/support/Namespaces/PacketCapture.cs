@@ -4,10 +4,10 @@ using System.Net;
 
 namespace Membership.Namespaces;
 
-/// <summary>A UDP datagram seen on the wire.</summary>
+/// <summary>A UDP datagram from a packet capture.</summary>
 public sealed record CapturedDatagram(IPEndPoint From, IPEndPoint To, byte[] Payload);
 
-/// <summary>Everything that crosses one link's bridge, recorded by tcpdump.</summary>
+/// <summary>Captures all traffic on the bridge of one link with tcpdump.</summary>
 public sealed class PacketCapture : IAsyncDisposable
 {
     private const uint FileMagicMicroseconds = 0xa1b2c3d4;
@@ -26,19 +26,19 @@ public sealed class PacketCapture : IAsyncDisposable
         _path = path;
     }
 
-    /// <summary>Starts to record a link; returns when tcpdump listens.</summary>
+    /// <summary>Starts capturing a link. Returns once tcpdump is listening.</summary>
     public static async Task<PacketCapture> StartAsync(VirtualNetwork network, int link, string path)
     {
         var start = new ProcessStartInfo("ip") { RedirectStandardError = true };
         foreach (var argument in new[] { "netns", "exec", network.BridgeNamespace, "tcpdump", "-i", $"br{link}", "-U", "--immediate-mode", "-n", "-s", "0", "-B", "16384", "-Z", "root", "-w", path })
             start.ArgumentList.Add(argument);
-        var process = Process.Start(start) ?? throw new CommandFailedException("tcpdump cannot be started");
+        var process = Process.Start(start) ?? throw new CommandFailedException("cannot start tcpdump");
         for (string? line; (line = await process.StandardError.ReadLineAsync()) is not null;)
             if (line.Contains("listening on", StringComparison.Ordinal)) return new PacketCapture(process, path);
-        throw new CommandFailedException($"tcpdump ended with {process.ExitCode} before it listened");
+        throw new CommandFailedException($"tcpdump exited with code {process.ExitCode} before it started listening");
     }
 
-    /// <summary>Ends the recording and returns the whole file.</summary>
+    /// <summary>Stops the capture and returns the content of the pcap file.</summary>
     public async Task<byte[]> StopAsync()
     {
         if (!_tcpdump.HasExited)
@@ -50,11 +50,11 @@ public sealed class PacketCapture : IAsyncDisposable
         return await File.ReadAllBytesAsync(_path);
     }
 
-    /// <summary>The UDP datagrams over IPv4 in a recording; fragments and cut-off packets are left out.</summary>
+    /// <summary>Extracts the IPv4 UDP datagrams from a pcap file. Skips fragments and truncated packets.</summary>
     public static IReadOnlyList<CapturedDatagram> Datagrams(ReadOnlySpan<byte> file)
     {
         if (BinaryPrimitives.ReadUInt32LittleEndian(file) != FileMagicMicroseconds || BinaryPrimitives.ReadInt32LittleEndian(file[20..]) != EthernetLinkType)
-            throw new InvalidDataException("not a recording of an Ethernet with microseconds");
+            throw new InvalidDataException("not an Ethernet pcap file with microsecond timestamps");
         var datagrams = new List<CapturedDatagram>();
         for (var rest = file[FileHeaderBytes..]; rest.Length >= RecordHeaderBytes;)
         {
@@ -67,7 +67,7 @@ public sealed class PacketCapture : IAsyncDisposable
         return datagrams;
     }
 
-    /// <summary>Ends tcpdump if it still runs.</summary>
+    /// <summary>Stops tcpdump if it is still running.</summary>
     public async ValueTask DisposeAsync()
     {
         await StopAsync();

@@ -7,11 +7,11 @@ using Membership.V1;
 
 namespace Membership.Namespaces;
 
-/// <summary>Recordings of several daemons as one history for the invariants that the simulator checks too.</summary>
+/// <summary>Merges the recordings of several daemons into one history and checks it against the same invariants as the simulator.</summary>
 public static class RecordedHistory
 {
-    /// <summary>Checks the recordings; an empty list means that nothing was broken.</summary>
-    /// <remarks>One recording is one run of a daemon, from the middle of its life. Times are the machine's one monotonic clock.</remarks>
+    /// <summary>Returns the invariant violations in the recordings, or an empty list if there are none.</summary>
+    /// <remarks>Each recording covers one daemon incarnation and starts after that daemon did. All timestamps come from the host's monotonic clock.</remarks>
     public static IReadOnlyList<Violation> Check(IReadOnlyList<RingRecorder> recorders)
     {
         var checker = new HistoryChecker(new HistoryOptions { AllObserved = false, RecoveriesRecorded = false });

@@ -1,11 +1,11 @@
 namespace Membership.Namespaces;
 
-/// <summary>What the machine must offer before a cluster in namespaces can run.</summary>
+/// <summary>Checks that this host has the privileges and tools to run a cluster in network namespaces.</summary>
 public static class Requirements
 {
     private static readonly string[] Tools = ["ip", "nft", "mount", "umount"];
 
-    /// <summary>Null when everything is there; otherwise one sentence naming what is missing.</summary>
+    /// <summary>Returns a description of the unmet requirement, or null if all are met.</summary>
     public static string? Missing(params ReadOnlySpan<string> moreTools)
     {
         if (!OperatingSystem.IsLinux()) return "network namespaces exist on Linux only";

@@ -5,7 +5,7 @@ using Membership.V1;
 
 namespace Membership.Namespaces;
 
-/// <summary>Sends messages through one daemon at a steady rate until stopped, and keeps account of what became of each.</summary>
+/// <summary>A load generator that multicasts through one daemon at a steady rate until stopped, and counts the delivered and rejected messages.</summary>
 public sealed class RingLoad : IAsyncDisposable
 {
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(5);
@@ -17,10 +17,10 @@ public sealed class RingLoad : IAsyncDisposable
     private long _delivered;
     private long _refused;
 
-    /// <summary>Starts at once.</summary>
-    /// <param name="node">Through whom.</param>
+    /// <summary>Starts sending immediately.</summary>
+    /// <param name="node">The node to send through.</param>
     /// <param name="perSecond">Messages per second, 1 or more.</param>
-    /// <param name="sizeBytes">Payload of each.</param>
+    /// <param name="sizeBytes">The payload size of each message.</param>
     public RingLoad(ClusterNode node, int perSecond, int sizeBytes)
         : this(node.Api, perSecond, sizeBytes)
     {
@@ -33,19 +33,19 @@ public sealed class RingLoad : IAsyncDisposable
         _work = Task.Run(() => RunAsync(api));
     }
 
-    /// <summary>Messages handed to the call so far.</summary>
+    /// <summary>The number of messages written to the gRPC stream so far.</summary>
     public long Sent { get; private set; }
 
-    /// <summary>Receipts with a place in the order so far.</summary>
+    /// <summary>The number of receipts so far that confirm a position in the total order.</summary>
     public long Delivered => Interlocked.Read(ref _delivered);
 
-    /// <summary>Receipts with a failure so far.</summary>
+    /// <summary>The number of receipts so far that report a failure.</summary>
     public long Refused => Interlocked.Read(ref _refused);
 
-    /// <summary>Null unless the call broke off: then why.</summary>
+    /// <summary>The error that aborted the gRPC call, or null if there was none.</summary>
     public string? Broken { get; private set; }
 
-    /// <summary>Sends no more and waits for the receipts of all that was sent.</summary>
+    /// <summary>Stops sending and waits for the receipts of all sent messages.</summary>
     public async Task StopAsync()
     {
         await _stop.CancelAsync();

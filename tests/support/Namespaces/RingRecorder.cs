@@ -3,14 +3,14 @@ using Membership.V1;
 
 namespace Membership.Namespaces;
 
-/// <summary>One event of a daemon's ordered stream, with what the stream leaves out because it is as in the event before.</summary>
-/// <param name="Event">As received.</param>
-/// <param name="RingId">Ring that ordered the message; empty for a view.</param>
-/// <param name="Boot">Boot of the message's sender; empty for a view.</param>
-/// <param name="ViewId">The view in force: for a view itself, for a message the one it was delivered in.</param>
+/// <summary>An event from a daemon's ordered stream, together with the fields that the stream omits when they have not changed.</summary>
+/// <param name="Event">The event as it was received.</param>
+/// <param name="RingId">The ring that ordered the message. Empty for a view.</param>
+/// <param name="Boot">The incarnation id of the message's sender. Empty for a view.</param>
+/// <param name="ViewId">For a view, its own id. For a message, the id of the view in which it was delivered.</param>
 public sealed record RecordedEvent(RingEvent Event, string RingId, string Boot, string ViewId);
 
-/// <summary>Everything one run of a daemon delivers, from the view in force at the start of the recording.</summary>
+/// <summary>Records all views and messages that one daemon incarnation delivers, beginning with its current view.</summary>
 public sealed class RingRecorder : IAsyncDisposable
 {
     private readonly List<RecordedEvent> _events = [];
@@ -24,13 +24,13 @@ public sealed class RingRecorder : IAsyncDisposable
         _reading = Task.Run(() => ReadAsync(node.Api, viewsOnly));
     }
 
-    /// <summary>Whose stream it is.</summary>
+    /// <summary>The id of the recorded node.</summary>
     public int Node { get; }
 
-    /// <summary>Null while the stream is open; then how it ended.</summary>
+    /// <summary>The reason why the stream ended, or null while it is open.</summary>
     public string? Ended { get; private set; }
 
-    /// <summary>Everything so far.</summary>
+    /// <summary>All events recorded so far.</summary>
     public IReadOnlyList<RecordedEvent> Events
     {
         get
@@ -43,16 +43,16 @@ public sealed class RingRecorder : IAsyncDisposable
     public IReadOnlyList<View> Views =>
         [.. Events.Where(item => item.Event.EventCase == RingEvent.EventOneofCase.View).Select(item => item.Event.View)];
 
-    /// <summary>Regular views so far.</summary>
+    /// <summary>The regular (non-transitional) views recorded so far.</summary>
     public IReadOnlyList<View> RegularViews => [.. Views.Where(view => !view.Transitional)];
 
-    /// <summary>All messages so far.</summary>
+    /// <summary>All messages recorded so far.</summary>
     public IReadOnlyList<RecordedEvent> Messages => [.. Events.Where(item => item.Event.EventCase == RingEvent.EventOneofCase.Message)];
 
-    /// <summary>Number of messages so far; cheaper than <see cref="Messages"/>.</summary>
+    /// <summary>The number of messages recorded so far. Cheaper than counting <see cref="Messages"/>.</summary>
     public int MessageCount { get; private set; }
 
-    /// <summary>Ends the recording; what was recorded can still be read. Repeated calls do nothing.</summary>
+    /// <summary>Stops recording. The recorded events remain readable, and repeated calls have no effect.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_isDisposed) return;
@@ -94,10 +94,10 @@ public sealed class RingRecorder : IAsyncDisposable
                                 MessageCount++;
                                 break;
                             case RingEvent.EventOneofCase.Cut:
-                                Ended = $"cut off: {item.Cut.Reason}";
+                                Ended = $"disconnected by the daemon: {item.Cut.Reason}";
                                 return;
                             default:
-                                throw new InvalidDataException("an event of no known kind");
+                                throw new InvalidDataException("unknown event type");
                         }
                     }
                 }

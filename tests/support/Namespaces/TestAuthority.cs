@@ -4,7 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Membership.Namespaces;
 
-/// <summary>A certificate authority of one test: makes the PEM files that nodes and a witness need.</summary>
+/// <summary>A throwaway certificate authority (CA) that writes the PEM files for the nodes and the witness of one test.</summary>
 public sealed class TestAuthority : IDisposable
 {
     // RFC 5280, 4.2.1.12
@@ -14,7 +14,7 @@ public sealed class TestAuthority : IDisposable
     private readonly ECDsa _key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
     private readonly X509Certificate2 _certificate;
 
-    /// <summary>Makes one; two of the same name do not know each other.</summary>
+    /// <summary>Creates a CA with a new key. Two CAs with the same name do not trust each other's certificates.</summary>
     public TestAuthority(string name = "test authority")
     {
         var request = new CertificateRequest($"CN={name}", _key, HashAlgorithmName.SHA256);
@@ -23,18 +23,18 @@ public sealed class TestAuthority : IDisposable
         _certificate = request.CreateSelfSigned(DateTimeOffset.UtcNow.AddHours(-1), DateTimeOffset.UtcNow.AddDays(1));
     }
 
-    /// <summary>Writes the authority's own certificate.</summary>
+    /// <summary>Writes the CA certificate to a file and returns its path.</summary>
     public string WriteAuthority(string path)
     {
         File.WriteAllText(path, _certificate.ExportCertificatePem());
         return path;
     }
 
-    /// <summary>Writes certificate and key of a node: NAME.pem and NAME.key.</summary>
+    /// <summary>Writes a node's certificate and private key to NAME.pem and NAME.key.</summary>
     public void WriteNode(string folder, string name, string cluster, string node) =>
         Write(folder, name, ClientAuthentication, names => names.AddUri(new Uri($"membership://{cluster}/node/{node}")));
 
-    /// <summary>Writes certificate and key of a server at an address: NAME.pem and NAME.key.</summary>
+    /// <summary>Writes a server certificate for an IP address and its private key to NAME.pem and NAME.key.</summary>
     public void WriteServer(string folder, string name, IPAddress address) => Write(folder, name, ServerAuthentication, names => names.AddIpAddress(address));
 
     /// <inheritdoc/>

@@ -6,7 +6,7 @@ namespace Membership.Namespaces;
 /// Collects the log lines in which a daemon, witness or keeper reports an unexpected exception, and fails the test for them.
 /// </summary>
 /// <remarks>
-/// Each harness feeds one with everything its programs log, and calls <see cref="ThrowIfAny"/> when it is disposed. Any thread.
+/// Each harness passes all log output of its programs to one instance, and calls <see cref="ThrowIfAny"/> on disposal. Thread-safe.
 /// </remarks>
 public sealed partial class UnexpectedErrors
 {
@@ -19,8 +19,8 @@ public sealed partial class UnexpectedErrors
     /// <summary>Whether the line reports an unexpected exception, in any log format.</summary>
     public static bool IsReportedIn(string line) => Report().IsMatch(line) || (StackFrame().IsMatch(line) && !BelowWarning().IsMatch(line));
 
-    /// <summary>Checks a log that is complete already.</summary>
-    /// <exception cref="InvalidOperationException">It reports an unexpected exception.</exception>
+    /// <summary>Checks a complete log for unexpected exceptions.</summary>
+    /// <exception cref="InvalidOperationException">The log reports an unexpected exception.</exception>
     public static void ThrowIfAnyIn(IEnumerable<string> log)
     {
         var errors = new UnexpectedErrors();
@@ -35,7 +35,7 @@ public sealed partial class UnexpectedErrors
         lock (_gate) _declared.Add(text);
     }
 
-    /// <summary>Takes one line of a log. The further lines of a stack trace are added to the report before them.</summary>
+    /// <summary>Inspects one log line. Continuation lines of a stack trace are appended to the preceding report.</summary>
     public void Inspect(string line)
     {
         lock (_gate)
@@ -45,8 +45,8 @@ public sealed partial class UnexpectedErrors
         }
     }
 
-    /// <summary>Fails for what was logged and not declared, or declared and not logged, since the last call.</summary>
-    /// <exception cref="InvalidOperationException">There is such a line.</exception>
+    /// <summary>Throws if, since the last call, an undeclared exception was logged or a declared one was not logged.</summary>
+    /// <exception cref="InvalidOperationException">The logged and the declared exceptions differ.</exception>
     public void ThrowIfAny()
     {
         List<string> problems;

@@ -5,11 +5,11 @@ using System.Net.Sockets;
 
 namespace Membership.Namespaces;
 
-/// <summary>Nodes 1 to N, each in a network namespace, joined by one bridge per link; and the faults of such a network.</summary>
-/// <remarks>Not thread-safe. Everything is gone after <see cref="Dispose"/>, which throws when something is not.</remarks>
+/// <summary>A virtual network with fault injection. Nodes 1 to N each have a network namespace, and each link has a bridge that connects them.</summary>
+/// <remarks>Not thread-safe. <see cref="Dispose"/> removes all namespaces and throws if anything is left behind.</remarks>
 public sealed class VirtualNetwork : IDisposable
 {
-    /// <summary>Where iproute2 keeps named namespaces.</summary>
+    /// <summary>The directory in which iproute2 keeps named namespaces.</summary>
     private const string NamedNamespaces = "/run/netns";
 
     private const string Prefix = "me2e";
@@ -24,10 +24,10 @@ public sealed class VirtualNetwork : IDisposable
     private readonly List<string> _namespaces = [];
     private readonly int _strangers;
 
-    /// <summary>Makes the network.</summary>
+    /// <summary>Creates the namespaces, bridges and interfaces.</summary>
     /// <param name="nodes">Number of nodes, 1 to 200.</param>
-    /// <param name="links">Links of each node, 1 to 8.</param>
-    /// <param name="strangers">Further namespaces on the same bridges that belong to no node; numbered from <see cref="StrangerFirst"/>.</param>
+    /// <param name="links">Number of links per node, 1 to 8.</param>
+    /// <param name="strangers">Number of extra hosts on the same bridges that are not cluster nodes. They are numbered from <see cref="StrangerFirst"/>.</param>
     public VirtualNetwork(int nodes, int links, int strangers = 0)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(nodes, 1);
@@ -49,55 +49,55 @@ public sealed class VirtualNetwork : IDisposable
         }
     }
 
-    /// <summary>Host number of the first namespace that belongs to no node.</summary>
+    /// <summary>The host number of the first host that is not a cluster node.</summary>
     public static int StrangerFirst => 201;
 
     /// <summary>Number of nodes.</summary>
     public int Nodes { get; }
 
-    /// <summary>Links of each node.</summary>
+    /// <summary>Number of links per node.</summary>
     public int Links { get; }
 
     /// <summary>Name of the namespace that holds the bridges (<c>br0</c> for the first link).</summary>
     public string BridgeNamespace => $"{_tag}b";
 
-    /// <summary>Name of a host's namespace.</summary>
+    /// <summary>Returns the name of a host's network namespace.</summary>
     public string Namespace(int host) => $"{_tag}n{host}";
 
-    /// <summary>Address of a host on a link (0 is the first).</summary>
+    /// <summary>Returns the IP address of a host on a link. Links are numbered from 0.</summary>
     public static IPAddress Address(int host, int link = 0) => new([10, 98, (byte)link, (byte)host]);
 
-    /// <summary>Pulls a node's cables on all links, or plugs them in again.</summary>
+    /// <summary>Unplugs or reconnects a host's cables on all links.</summary>
     public void SetCables(int host, bool plugged)
     {
         for (var link = 0; link < Links; link++) SetCable(host, link, plugged);
     }
 
-    /// <summary>Pulls one cable: the bridge's end goes down, the node loses its carrier.</summary>
+    /// <summary>Unplugs or reconnects one cable. Unplugging takes down the bridge port, so that the host loses its carrier.</summary>
     public void SetCable(int host, int link, bool plugged) =>
         Command.Run("ip", "-n", BridgeNamespace, "link", "set", $"v{host}l{link}", plugged ? "up" : "down");
 
-    /// <summary>A machine loses its power: the cables first, for a process that is merely killed closes its connections, then everything that runs there.</summary>
+    /// <summary>Simulates a power loss: unplugs the host's cables, then kills all its processes. In the reverse order, peers would see the connections close.</summary>
     public void PowerOff(int host)
     {
         SetCables(host, plugged: false);
         Kill(Namespace(host));
     }
 
-    /// <summary>A node no longer hears another, on all links; the other still hears it.</summary>
+    /// <summary>Creates a one-way partition: on all links, <paramref name="host"/> drops the packets that come from <paramref name="towards"/>.</summary>
     public void Deafen(int host, int towards)
     {
         for (var link = 0; link < Links; link++) AddInputRule(host, $"ip saddr {Address(towards, link)} drop");
     }
 
-    /// <summary>Cuts two nodes from each other, both ways, on all links.</summary>
+    /// <summary>Blocks all traffic between two hosts, in both directions and on all links.</summary>
     public void Separate(int one, int other)
     {
         Deafen(one, other);
         Deafen(other, one);
     }
 
-    /// <summary>Parts the nodes: no node of one part hears one of another, on all links. One packet filter per node, all set at the same time.</summary>
+    /// <summary>Partitions the network on all links, so that nodes receive nothing from other partitions. Installs one filter rule per node, all in parallel.</summary>
     public void Split(params int[][] parts)
     {
         var cuts = parts.SelectMany((part, index) => part.Select(host => (Host: host, Others: parts.Where((_, other) => other != index).SelectMany(other => other).ToArray())));
@@ -108,21 +108,21 @@ public sealed class VirtualNetwork : IDisposable
         }))]);
     }
 
-    /// <summary>A node loses a share of what arrives, at random, on all links.</summary>
+    /// <summary>Randomly drops a percentage of a host's incoming packets on all links.</summary>
     public void Lose(int host, int percent) => AddInputRule(host, $"iifname \"l*\" numgen random mod 100 < {percent} drop");
 
-    /// <summary>A share of what arrives has one byte of its UDP payload overwritten, past the clear header; the checksum is repaired by nft.</summary>
+    /// <summary>Overwrites one payload byte, after the cleartext header, in a percentage of a host's incoming UDP packets. nftables fixes the checksum.</summary>
     public void Corrupt(int host, int percent) =>
         AddRule(host, "spoil", "type filter hook prerouting priority -300;", $"iifname \"l*\" meta l4proto udp numgen random mod 100 < {percent} @th,320,8 set 0xff");
 
-    /// <summary>A share of what a node sends on a link goes out twice.</summary>
+    /// <summary>Duplicates a percentage of the UDP packets that a host sends on a link.</summary>
     public void Duplicate(int host, int link, int percent)
     {
         Nft(host, $"add table netdev faults; add chain netdev faults out{link} {{ type filter hook egress device \"l{link}\" priority 0; }}; "
             + $"add rule netdev faults out{link} ip protocol udp numgen random mod 100 < {percent} dup to \"l{link}\"");
     }
 
-    /// <summary>Takes back everything <see cref="Deafen"/>, <see cref="Lose"/>, <see cref="Corrupt"/> and <see cref="Duplicate"/> did to a node.</summary>
+    /// <summary>Removes all rules that <see cref="Deafen"/>, <see cref="Lose"/>, <see cref="Corrupt"/> and <see cref="Duplicate"/> added to a host.</summary>
     public void RemoveRules(int host)
     {
         foreach (var family in new[] { "inet", "netdev" })
@@ -131,7 +131,7 @@ public sealed class VirtualNetwork : IDisposable
         }
     }
 
-    /// <summary>Takes back the rules of all nodes and plugs in all cables.</summary>
+    /// <summary>Removes the fault rules of all nodes and reconnects all cables.</summary>
     public void Heal()
     {
         for (var host = 1; host <= Nodes; host++)
@@ -141,7 +141,7 @@ public sealed class VirtualNetwork : IDisposable
         }
     }
 
-    /// <summary>Packets and bytes a node's interface of one link has received and sent.</summary>
+    /// <summary>Returns the packet and byte counters of a host's interface on one link.</summary>
     public (long ReceivedPackets, long SentPackets, long ReceivedBytes, long SentBytes) Traffic(int host, int link)
     {
         var fields = Command.Run("ip", "netns", "exec", Namespace(host), "cat", "/proc/net/dev").Split('\n')
@@ -151,19 +151,19 @@ public sealed class VirtualNetwork : IDisposable
         return (fields[1], fields[9], fields[0], fields[8]);
     }
 
-    /// <summary>A socket that lives in a host's namespace, whatever thread uses it.</summary>
+    /// <summary>Opens a socket in a host's namespace. The socket stays in that namespace, whichever thread uses it.</summary>
     public Socket OpenSocket(int host, SocketType kind, ProtocolType protocol, AddressFamily family = AddressFamily.InterNetwork)
     {
         Socket? socket = null;
         Within(host, () => socket = new Socket(family, kind, protocol));
-        return socket!;   // or it would have thrown
+        return socket!;   // Not null, because a failure would have thrown.
     }
 
-    /// <summary>Does something in a host's namespace.</summary>
+    /// <summary>Runs an action inside a host's network namespace and waits for it to finish.</summary>
     public void Within(int host, Action action)
     {
         Exception? failure = null;
-        // A thread of its own: the namespace belongs to the thread, and this one ends with it.
+        // The network namespace is a property of the thread, so use a dedicated thread that exits afterwards.
         var thread = new Thread(() =>
         {
             try
@@ -179,14 +179,14 @@ public sealed class VirtualNetwork : IDisposable
         });
         thread.Start();
         thread.Join();
-        if (failure is not null) throw new InvalidOperationException($"not done in namespace {Namespace(host)}: {failure.Message}", failure);
+        if (failure is not null) throw new InvalidOperationException($"action failed in namespace {Namespace(host)}: {failure.Message}", failure);
     }
 
-    /// <summary>A host has an IPv4 address.</summary>
+    /// <summary>Returns true if the IPv4 address is configured on the host.</summary>
     public bool HasAddress(int host, string address) => Command.Run("ip", "-n", Namespace(host), "address").Contains($" {address}/", StringComparison.Ordinal);
 
     /// <summary>Removes the namespaces.</summary>
-    /// <exception cref="InvalidOperationException">A process is still in one of them, or one could not be removed.</exception>
+    /// <exception cref="InvalidOperationException">A namespace still contains a process or could not be removed.</exception>
     public void Dispose()
     {
         var problems = new List<string>();
@@ -246,7 +246,7 @@ public sealed class VirtualNetwork : IDisposable
 
     private static string[] Processes(string name) => Command.Execute("ip", "netns", "pids", name).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
-    // Until nobody is left: a process may just have started another one.
+    // Repeats until the namespace is empty, because a process may fork just before it is killed.
     private static void Kill(string name)
     {
         var began = Stopwatch.GetTimestamp();
@@ -258,7 +258,7 @@ public sealed class VirtualNetwork : IDisposable
         ? Directory.EnumerateFiles(NamedNamespaces).Select(path => Path.GetFileName(path))
         : [];
 
-    /// <summary>A run that was killed could not clean up: namespaces whose process is gone are removed here.</summary>
+    /// <summary>Removes the namespaces that a killed test run left behind. They are recognized by a process id that no longer exists.</summary>
     private static void RemoveLeftOvers()
     {
         foreach (var name in Existing().Where(name => name.StartsWith(Prefix, StringComparison.Ordinal)))

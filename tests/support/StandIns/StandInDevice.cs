@@ -2,45 +2,45 @@ using Membership.KeeperContract;
 
 namespace Membership.StandIns;
 
-/// <summary>A power device that a test has made, with the files by which it says how the device is. README.md beside this file has them all.</summary>
+/// <summary>A fake fence device for tests, controlled through files in a temporary directory. The README.md in this folder lists the files.</summary>
 internal sealed class StandInDevice : IDisposable
 {
     private const UnixFileMode Executable = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
-    /// <param name="plugs">All of them give power.</param>
+    /// <param name="plugs">The device's plugs, all of which are initially on.</param>
     public StandInDevice(params string[] plugs)
     {
         foreach (var plug in plugs) Set($"power.{plug}", "on");
     }
 
-    /// <summary>The agent that speaks to it.</summary>
+    /// <summary>The path of the fence agent that controls the fake device.</summary>
     public static string Agent => Path.Combine(AppContext.BaseDirectory, "fence_standin");
 
-    /// <summary>Where its files are.</summary>
+    /// <summary>The directory with the device's control files.</summary>
     public string Folder { get; } = Directory.CreateTempSubdirectory("power").FullName;
 
-    /// <summary>What the agent was asked for, as <c>off 1</c>.</summary>
+    /// <summary>The agent's calls so far, each as action and plug, for example <c>off 1</c>.</summary>
     public IReadOnlyList<string> Calls => File.Exists(Path.Combine(Folder, "log")) ? File.ReadAllLines(Path.Combine(Folder, "log")) : [];
 
-    /// <summary>Says how it behaves from now on.</summary>
+    /// <summary>Writes a control file, which changes the device's behaviour from now on.</summary>
     public void Set(string name, string words = "") => File.WriteAllText(Path.Combine(Folder, name), words);
 
-    /// <summary>It behaves so no longer.</summary>
+    /// <summary>Deletes a control file, which ends that behaviour.</summary>
     public void Clear(string name) => File.Delete(Path.Combine(Folder, name));
 
-    /// <summary>Runs a shell script when the power changes.</summary>
-    /// <param name="name">As <c>on-off</c>.</param>
+    /// <summary>Installs a shell script that runs when the power state changes.</summary>
+    /// <param name="name">The name of the hook, for example <c>on-off</c>.</param>
     public void Hook(string name, string script)
     {
         Set(name, $"#!/bin/sh\n{script}\n");
         File.SetUnixFileMode(Path.Combine(Folder, name), Executable);
     }
 
-    /// <summary>This plug gives power.</summary>
+    /// <summary>Returns true if the plug is switched on.</summary>
     public bool IsOn(string plug) => File.ReadAllText(Path.Combine(Folder, $"power.{plug}")).Trim() == "on";
 
-    /// <summary>A plug of it, as an order names it.</summary>
-    /// <param name="ip">Of the device: plugs of one device are spoken to one after the other.</param>
+    /// <summary>Returns the specification of one plug, as used in a fencing command to the keeper.</summary>
+    /// <param name="ip">The device's address. The keeper operates plugs with the same address sequentially.</param>
     public FenceDeviceSpec Plug(string plug, long timeoutMs = 20_000, string? secretFile = null, string ip = "pdu") =>
         new(Agent, new Dictionary<string, string> { ["ip"] = ip, ["plug"] = plug, ["state_dir"] = Folder }, secretFile, timeoutMs);
 

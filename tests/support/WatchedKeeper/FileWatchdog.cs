@@ -7,9 +7,9 @@ using Membership.KeeperContract;
 namespace Membership.WatchedKeeper;
 
 /// <summary>
-/// The first line has the name of the driver, the shortest time in seconds that it takes, and perhaps the words <c>alarm</c>, <c>stops-on-close</c> and <c>endless</c>.
-/// With <c>pretimeout</c> it acts 9 s early until the line <c>no-pretimeout</c> is written; with <c>fixed-pretimeout</c> it always does.
-/// Below it: <c>time SECONDS</c>, <c>fed NANOSECONDS</c> of the clock of <see cref="LeasePage.Now"/>, and <c>disarmed</c>.
+/// A fake watchdog device backed by a file. The first line holds the driver name, the minimum timeout in seconds and the optional flags <c>alarm</c>, <c>stops-on-close</c> and <c>endless</c>.
+/// With the flag <c>pretimeout</c>, the watchdog fires 9 s early until the line <c>no-pretimeout</c> is written. With <c>fixed-pretimeout</c>, it always fires early.
+/// Each operation appends a line: <c>time SECONDS</c>, <c>fed NANOSECONDS</c> (on the clock of <see cref="LeasePage.Now"/>) or <c>disarmed</c>.
 /// </summary>
 internal sealed class FileWatchdog : IWatchdog
 {
@@ -21,7 +21,7 @@ internal sealed class FileWatchdog : IWatchdog
 
     public FileWatchdog(int descriptor)
     {
-        (Descriptor, _path) = (descriptor, new FileInfo($"/proc/self/fd/{descriptor}").LinkTarget!);   // it is open
+        (Descriptor, _path) = (descriptor, new FileInfo($"/proc/self/fd/{descriptor}").LinkTarget!);   // Not null, because the descriptor is open.
         var words = File.ReadLines(_path).First().Split(' ');
         _words = words;
         _least = int.Parse(words[1], CultureInfo.InvariantCulture);

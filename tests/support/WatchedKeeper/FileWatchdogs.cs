@@ -4,13 +4,13 @@ using Membership.Keeper.Watchdog;
 
 namespace Membership.WatchedKeeper;
 
-/// <summary>Watchdogs that reset nothing. Each is a file: its first line says what the driver is like (see <see cref="FileWatchdog"/>), and what is done to it is written below.</summary>
+/// <summary>Provides fake watchdogs that never reset the host. Each is a file that describes the driver and logs all operations (see <see cref="FileWatchdog"/>).</summary>
 internal sealed partial class FileWatchdogs : IWatchdogProvider
 {
     private const int Append = 0x400;
-    private const int LockAtOnce = 37;   // F_OFD_SETLK: of the open file, whoever has it
+    private const int LockAtOnce = 37;   // F_OFD_SETLK: the lock belongs to the open file description, not to a process.
 
-    /// <summary>Like a device it can be open once, also if that is in another process.</summary>
+    /// <summary>Opens the watchdog file exclusively. Like a real device, it can be open only once across all processes.</summary>
     public unsafe IWatchdog Open(string path)
     {
         var descriptor = Posix.Open(path, Posix.ReadWrite | Posix.CloseOnExec | Append, 0);
@@ -24,7 +24,7 @@ internal sealed partial class FileWatchdogs : IWatchdogProvider
     /// <inheritdoc/>
     public IWatchdog Adopt(int descriptor) => new FileWatchdog(descriptor);
 
-    /// <summary>As <c>struct flock</c> of 64-bit Linux.</summary>
+    /// <summary>Mirrors <c>struct flock</c> on 64-bit Linux.</summary>
     [StructLayout(LayoutKind.Sequential)]
     private struct FileLock
     {

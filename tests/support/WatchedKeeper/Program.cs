@@ -1,5 +1,5 @@
 using Membership.Keeper;
 using Membership.WatchedKeeper;
 
-// The keeper as it is, on a machine whose watchdogs are files.
+// Runs the real keeper, but with file-backed fake watchdogs.
 return await KeeperProcess.RunAsync(CommandLine.Parse(args), new FileWatchdogs());

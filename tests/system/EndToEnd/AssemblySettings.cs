@@ -1,4 +1,4 @@
 using Xunit;
 
-// The tests measure time and share two cores: one at a time.
+// The tests measure time and share two cores, so they run one at a time.
 [assembly: CollectionBehavior(DisableTestParallelization = true)]

@@ -4,13 +4,13 @@ using Xunit;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Daemons whose files name other nodes than those that run. Whatever the files say, one side may act at most.</summary>
+/// <summary>Tests daemons whose configuration files list different nodes. Whatever the files contain, at most one partition may have quorum.</summary>
 public sealed class ChangingNodesTests
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(20);
 
-    /// <summary>A new file came to some nodes only: those that are new have it, and of those before so many have been restarted.</summary>
+    /// <summary>Only some nodes use the new configuration file: the added nodes, and the first <c>restarted</c> of the existing nodes.</summary>
     [Trait("Depth", "system")]
     [Theory]
     [InlineData(1, 3, 0, 1)]
@@ -33,7 +33,7 @@ public sealed class ChangingNodesTests
         await OneSideAsync(cluster, after);
     }
 
-    /// <summary>The new file is everywhere and every daemon is restarted, one after the other: no side is left without quorum, and what was taken is delivered.</summary>
+    /// <summary>All nodes have the new file and restart one at a time. The cluster regains quorum after each restart and delivers every accepted message.</summary>
     [Fact]
     public async Task A_fourth_node_comes_by_restarts_in_turn_while_clients_send()
     {
@@ -60,7 +60,7 @@ public sealed class ChangingNodesTests
             Assert.Equal((load.Sent, 0, null), (load.Delivered, load.Refused, load.Broken));
         }
 
-        Assert.All(await cluster.StatusesAsync(), status => Assert.Equal((4UL, ""), (status!.VotesExpected, status.ConfigurationWaits)));   // they have formed
+        Assert.All(await cluster.StatusesAsync(), status => Assert.Equal((4UL, ""), (status!.VotesExpected, status.ConfigurationWaits)));   // Not null, because all nodes are in the view.
     }
 
     private static async Task RestartAsync(LoopbackCluster cluster, int node)
@@ -72,11 +72,11 @@ public sealed class ChangingNodesTests
         await cluster.FormAsync();
     }
 
-    /// <summary>Waits until the first so many nodes act together; at no time two sides may.</summary>
-    private static Task OneSideAsync(LoopbackCluster cluster, int nodes) => Eventually.HoldsAsync($"the first {nodes} nodes act together", Limit, async () =>
+    /// <summary>Waits until nodes 1 to <paramref name="nodes"/> have quorum together. Fails if two disjoint views ever have quorum at the same time.</summary>
+    private static Task OneSideAsync(LoopbackCluster cluster, int nodes) => Eventually.HoldsAsync($"the first {nodes} nodes have quorum together", Limit, async () =>
     {
         var views = (await cluster.StatusesAsync()).OfType<GetStatusResponse>().Where(static status => status.Quorate).Select(static status => status.View.Members.Select(static member => (int)member.Node).ToHashSet()).ToList();
-        Assert.True(views.All(one => views.All(one.Overlaps)), $"two sides may act\n{cluster.Log}");
+        Assert.True(views.All(one => views.All(one.Overlaps)), $"split brain: two partitions have quorum\n{cluster.Log}");
         return views.Count >= nodes && views.All(view => view.IsSupersetOf(Enumerable.Range(1, nodes)));
     }, () => cluster.Log);
 

@@ -5,21 +5,21 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>A test that runs a cluster: removes it afterwards, whatever happened, and shows its logs when the test failed.</summary>
+/// <summary>The base class for tests that run a cluster. Always removes the cluster afterwards, and shows its logs if the test failed.</summary>
 public abstract class ClusterTest(ITestOutputHelper output) : IAsyncLifetime
 {
     private NamespaceCluster? _cluster;
 
-    /// <summary>What the runner shows for a failed test.</summary>
+    /// <summary>The test output, which the runner shows if the test fails.</summary>
     protected ITestOutputHelper Output { get; } = output;
 
     /// <summary>The cluster under test.</summary>
-    protected NamespaceCluster Cluster => _cluster ?? throw new InvalidOperationException("the test has built no cluster");
+    protected NamespaceCluster Cluster => _cluster ?? throw new InvalidOperationException("the test has not created a cluster");
 
-    /// <summary>Node by id.</summary>
+    /// <summary>Returns the node with the given id.</summary>
     protected ClusterNode Node(int id) => Cluster.Node(id);
 
-    /// <summary>Nodes by id.</summary>
+    /// <summary>Returns the nodes with the given ids.</summary>
     protected ClusterNode[] NodesOf(params ReadOnlySpan<int> ids)
     {
         var nodes = new ClusterNode[ids.Length];
@@ -27,10 +27,10 @@ public abstract class ClusterTest(ITestOutputHelper output) : IAsyncLifetime
         return nodes;
     }
 
-    /// <summary>Network and files only.</summary>
+    /// <summary>Creates the network and the files without starting any daemon.</summary>
     protected void Prepare(ClusterPlan? plan = null) => _cluster = NamespaceCluster.Prepare(plan);
 
-    /// <summary>All daemons, in one view.</summary>
+    /// <summary>Starts all daemons, waits until they are in the same view and returns that view.</summary>
     protected async Task<View> StartAsync(ClusterPlan? plan = null)
     {
         Prepare(plan);
@@ -38,7 +38,7 @@ public abstract class ClusterTest(ITestOutputHelper output) : IAsyncLifetime
         return await Cluster.OneViewAsync(NamespaceCluster.FormationLimit);
     }
 
-    /// <summary>Removes what must be gone before the cluster's network is.</summary>
+    /// <summary>Cleans up anything that must be removed before the cluster's network is.</summary>
     protected virtual void BeforeCluster()
     {
     }

@@ -5,22 +5,22 @@ using Xunit;
 
 namespace Membership.EndToEnd;
 
-/// <summary>A block of a document: commands typed on machines, or a file that lies on all of them.</summary>
-/// <param name="Machines">Where it is typed, one after the other; empty for a file.</param>
-/// <param name="File">Null for commands.</param>
-/// <param name="IsRepeated">Typed until it succeeds.</param>
+/// <summary>A code block in a manual page: either commands to run on some hosts, or a file to install on all hosts.</summary>
+/// <param name="Machines">The hosts that run the commands, in order. Empty for a file.</param>
+/// <param name="File">The path of the file, or null for commands.</param>
+/// <param name="IsRepeated">True if the commands are retried until they succeed.</param>
 internal sealed record DocumentBlock(string Section, IReadOnlyList<string> Machines, string? File, bool IsRepeated, string Text);
 
-/// <summary>The machines of a document, each with a network, a host name, and <c>/etc</c>, <c>/run</c>, <c>/var/lib</c> and <c>/usr/local/sbin</c> of its own: what the document says is typed letter by letter.</summary>
-/// <remarks>In place of the service manager a few lines of shell start the words behind ExecStart= of the installed unit, and <c>scp</c> is a copy between folders.</remarks>
+/// <summary>Simulated hosts that run the commands of a manual page verbatim. Each has its own network, host name, <c>/etc</c>, <c>/run</c>, <c>/var/lib</c> and <c>/usr/local/sbin</c>.</summary>
+/// <remarks>A small shell script replaces <c>systemctl</c> and runs the ExecStart= line of the packaged unit. <c>scp</c> is replaced by a local copy.</remarks>
 internal sealed partial class DocumentMachines : IDisposable
 {
     private static readonly TimeSpan CommandLimit = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan RepeatLimit = TimeSpan.FromSeconds(40);
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);   // each try starts a program
+    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);   // Each attempt starts a process.
     private static readonly string[] OwnFolders = ["etc", "run", "var/lib", "var/log", "usr/local/sbin"];
 
-    /// <summary>Where test.sh unpacks the programs that operators come from.</summary>
+    /// <summary>The directory into which test.sh unpacks the products that operators migrate from: heartbeat, keepalived and ucarp.</summary>
     public static readonly string OldPrograms = Path.Combine(DaemonProgram.RepositoryRoot, ".build/old");
 
     private readonly string _top = Directory.CreateTempSubdirectory("membership-doc.").FullName;
@@ -28,9 +28,9 @@ internal sealed partial class DocumentMachines : IDisposable
     private readonly Action<string> _output;
     private readonly bool _hasOldPrograms;
 
-    /// <param name="names">Host names; the first machine has the address 10.0.0.1 in the document, and so on.</param>
-    /// <param name="output">Takes what is shown of a failed test.</param>
-    /// <param name="hasOldPrograms">heartbeat, keepalived and ucarp are installed.</param>
+    /// <param name="names">The host names. In the manual, the first host has the address 10.0.0.1, and so on.</param>
+    /// <param name="output">Receives the output that is shown if the test fails.</param>
+    /// <param name="hasOldPrograms">True to install heartbeat, keepalived and ucarp on the hosts.</param>
     public DocumentMachines(IReadOnlyList<string> names, Action<string> output, bool hasOldPrograms = false)
     {
         (_names, _output, _hasOldPrograms) = (names, output, hasOldPrograms);
@@ -49,10 +49,10 @@ internal sealed partial class DocumentMachines : IDisposable
         }
     }
 
-    /// <summary>The wires.</summary>
+    /// <summary>The virtual network that connects the hosts.</summary>
     public VirtualNetwork Network { get; }
 
-    /// <summary>Machines share their processes here: it ends those of its own machine alone.</summary>
+    /// <summary>A replacement for <c>killall</c>. All hosts share one process table, so it kills only the processes in the caller's network namespace.</summary>
     private const string Killer = """
         for process in $(pidof "$1"); do
             [[ $(readlink /proc/$process/ns/net) != $(readlink /proc/self/ns/net) ]] || kill "$process"
@@ -64,8 +64,8 @@ internal sealed partial class DocumentMachines : IDisposable
     private static string Manager => $$"""
         verb=$1; shift; [[ $1 != --now ]] || shift
         if [[ $1 == heartbeat && -x {{Heartbeat}} ]]; then
-            [[ $verb == enable ]] && how= || how=-k    # the second ends when the one that runs has
-            export OCF_RESKEY_nic=    # or its script for addresses insists on eth0
+            [[ $verb == enable ]] && how= || how=-k    # with -k, the command returns once the running heartbeat has exited
+            export OCF_RESKEY_nic=    # otherwise heartbeat's IP address script insists on eth0
             exec {{Heartbeat}} $how >>/var/lib/log 2>&1 </dev/null
         fi
         if [[ $1 == keepalived && -x /usr/sbin/keepalived ]]; then
@@ -73,19 +73,19 @@ internal sealed partial class DocumentMachines : IDisposable
             while kill "$(cat /run/keepalived.pid)" 2>/dev/null; do sleep 0.05; done
             exit 0
         fi
-        [[ $1 == membershipd ]] || exit 0    # of the old product: it is not installed here
+        [[ $1 == membershipd ]] || exit 0    # any other unit belongs to a legacy product that is not installed here
         case $verb in
             enable|start)
                 words=$(sed -n 's/^ExecStart=[^ ]*//p' "{{DaemonProgram.RepositoryRoot}}/packaging/systemd/membershipd.service")
                 setsid nohup membershipd $words >>/var/lib/log 2>&1 </dev/null &
                 echo $! >/run/membershipd.pid ;;
             disable|stop)
-                pid=$(cat /run/membershipd.pid); mbr node stop >/dev/null    # as the daemon does when systemd says that it stops the unit
+                pid=$(cat /run/membershipd.pid); mbr node stop >/dev/null    # same effect as when systemd stops the unit
                 while kill -0 "$pid" 2>/dev/null; do sleep 0.05; done ;;
         esac
         """;
 
-    /// <summary>The blocks of a document in their order.</summary>
+    /// <summary>Parses the executable code blocks of a page in docs/operating, in order.</summary>
     public static IReadOnlyList<DocumentBlock> Read(string document)
     {
         var text = File.ReadAllText(Path.Combine(DaemonProgram.RepositoryRoot, "docs/operating", document));
@@ -102,7 +102,7 @@ internal sealed partial class DocumentMachines : IDisposable
         return blocks;
     }
 
-    /// <summary>Does a block as written.</summary>
+    /// <summary>Runs the commands of a code block, or installs its file on all hosts.</summary>
     public async Task DoAsync(DocumentBlock block)
     {
         if (block.File is { } file) foreach (var machine in _names) Write(machine, file, block.Text);
@@ -113,7 +113,7 @@ internal sealed partial class DocumentMachines : IDisposable
         }
     }
 
-    /// <summary>Types a script on a machine; the test fails when one of its lines does.</summary>
+    /// <summary>Runs a shell script on a host and returns its output. The test fails if any line of the script fails.</summary>
     public async Task<string> TypeAsync(string machine, string script, bool isRepeated = false)
     {
         var (code, printed, error) = Execute(machine, script);
@@ -123,7 +123,7 @@ internal sealed partial class DocumentMachines : IDisposable
         return printed;
     }
 
-    /// <summary>Writes a file of a machine; addresses and interfaces become those of this run.</summary>
+    /// <summary>Writes a file on a host, replacing the manual's addresses and interface names with those of the test network.</summary>
     public void Write(string machine, string path, string text, UnixFileMode mode = UnixFileMode.UserRead | UnixFileMode.UserWrite)
     {
         var file = Path.Combine(_top, machine, path.TrimStart('/'));
@@ -132,10 +132,10 @@ internal sealed partial class DocumentMachines : IDisposable
         File.SetUnixFileMode(file, text.StartsWith("#!", StringComparison.Ordinal) ? mode | UnixFileMode.UserExecute : mode);
     }
 
-    /// <summary>The lines of a file of a machine; none where there is no such file.</summary>
+    /// <summary>Returns the lines of a file on a host, or an empty list if the file does not exist.</summary>
     public IReadOnlyList<string> Lines(string machine, string path) => Path.Combine(_top, machine, path.TrimStart('/')) is var file && File.Exists(file) ? File.ReadAllLines(file) : [];
 
-    /// <summary>A machine loses power: what was in memory is gone.</summary>
+    /// <summary>Simulates a power loss. The host loses its processes, <c>/run</c>, its virtual IP and its nftables rules.</summary>
     public void PowerOff(string machine)
     {
         Network.PowerOff(NumberOf(machine));
@@ -145,23 +145,23 @@ internal sealed partial class DocumentMachines : IDisposable
         Command.Execute("ip", "netns", "exec", Network.Namespace(NumberOf(machine)), "nft", "flush", "ruleset");
     }
 
-    /// <summary>It starts again, with what was enabled.</summary>
+    /// <summary>Powers a host on again and starts membershipd, as an enabled unit would at boot.</summary>
     public Task<string> PowerOnAsync(string machine)
     {
         Network.SetCables(NumberOf(machine), plugged: true);
         return TypeAsync(machine, "systemctl start membershipd");
     }
 
-    /// <summary>The switch passes nothing between the first two machines, or does again; both go on having their carrier and reach all others.</summary>
+    /// <summary>Blocks or unblocks traffic between the first two hosts at the switch. Both keep their carrier and can still reach all other hosts.</summary>
     public void Cut(bool isCut = true)
     {
         foreach (var host in (int[])[1, 2]) Command.Run("ip", "-n", Network.BridgeNamespace, "link", "set", $"v{host}l0", "type", "bridge_slave", "isolated", isCut ? "on" : "off");
     }
 
-    /// <summary>It has an address of the document.</summary>
+    /// <summary>Returns true if the host has an IP address, given as it is written in the manual.</summary>
     public bool Has(string machine, string address) => Network.HasAddress(NumberOf(machine), Local(address));
 
-    /// <summary>Its number on the network, from 1.</summary>
+    /// <summary>Returns the host's number in the virtual network, starting at 1.</summary>
     public int NumberOf(string machine) => _names.ToList().IndexOf(machine) + 1;
 
     /// <inheritdoc/>
@@ -171,7 +171,7 @@ internal sealed partial class DocumentMachines : IDisposable
         {
             Network.PowerOff(NumberOf(name));
             foreach (var line in Lines(name, "/var/lib/log")) _output($"{name}: {line}");
-            foreach (var log in Directory.EnumerateFiles(Path.Combine(_top, name, "var/log"), "*", SearchOption.AllDirectories))   // where the old programs write
+            foreach (var log in Directory.EnumerateFiles(Path.Combine(_top, name, "var/log"), "*", SearchOption.AllDirectories))   // The legacy products log here.
                 foreach (var line in File.ReadLines(log)) _output($"{name} {Path.GetFileName(log)}: {line}");
         }
 
@@ -181,7 +181,7 @@ internal sealed partial class DocumentMachines : IDisposable
         UnexpectedErrors.ThrowIfAnyIn(logged);
     }
 
-    /// <summary>What the packages of the old programs put beside /usr, and what they do when they are installed.</summary>
+    /// <summary>Installs the legacy packages' files outside /usr, and creates the accounts and directories that their installation would create.</summary>
     private void Install(string machine)
     {
         foreach (var folder in (string[])["etc", "var/lib"])

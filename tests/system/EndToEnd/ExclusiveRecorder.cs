@@ -10,7 +10,7 @@ using ViewMember = Membership.Totem.ViewMember;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Asks one node over and over when its side may act alone, as a script that acts would; a frozen daemon is asked too, and answers when it thaws.</summary>
+/// <summary>Polls one node for its exclusive period, in which no other partition may act, as a failover script would. A frozen daemon responds when it resumes.</summary>
 internal sealed class ExclusiveRecorder : IAsyncDisposable
 {
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(20);
@@ -26,10 +26,10 @@ internal sealed class ExclusiveRecorder : IAsyncDisposable
         _reading = ReadAsync();
     }
 
-    /// <summary>Who is asked.</summary>
+    /// <summary>The node that is polled.</summary>
     public ClusterNode Node { get; }
 
-    /// <summary>All answers so far.</summary>
+    /// <summary>All responses so far.</summary>
     public IReadOnlyList<Sample> Samples
     {
         get
@@ -38,7 +38,7 @@ internal sealed class ExclusiveRecorder : IAsyncDisposable
         }
     }
 
-    /// <summary>The last answer allows to act in a view of exactly these nodes now.</summary>
+    /// <summary>Returns true if the latest response shows a quorate view of exactly these nodes, with an exclusive period that includes the current time.</summary>
     public bool IsExclusive(params int[] members) =>
         Samples is [.., var last] && last.Verdict is { Quorate: true, View: { } view } verdict
         && view.Members.Select(member => (int)member.Node).SequenceEqual(members)
@@ -51,7 +51,7 @@ internal sealed class ExclusiveRecorder : IAsyncDisposable
         _stop.Dispose();
     }
 
-    /// <summary>I31 holds in all that was answered; daemons of one machine have one clock.</summary>
+    /// <summary>Checks all responses against invariant I31 and returns the checker. Times are comparable because all daemons share this host's clock.</summary>
     public static HistoryChecker Check(params IReadOnlyList<ExclusiveRecorder> recorders)
     {
         var checker = new HistoryChecker(new HistoryOptions { AllObserved = false });
@@ -82,7 +82,7 @@ internal sealed class ExclusiveRecorder : IAsyncDisposable
                 }
                 catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded)
                 {
-                    // It does not run, or not yet; whoever asks goes on asking.
+                    // The daemon is down or still starting. Keep polling.
                 }
 
                 await Task.Delay(Pace, _stop.Token);
@@ -90,10 +90,10 @@ internal sealed class ExclusiveRecorder : IAsyncDisposable
         }
         catch (Exception e) when (_stop.IsCancellationRequested && e is OperationCanceledException or RpcException { StatusCode: StatusCode.Cancelled })
         {
-            // The test has seen enough.
+            // The test has stopped the recording.
         }
     }
 
-    /// <summary>An answer and when it came.</summary>
+    /// <summary>A quorum state and the time at which it was received.</summary>
     internal sealed record Sample(long At, V1.Quorum Verdict);
 }

@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Acting only while nobody else can (I31): what real daemons answer on both sides of a cut, and when one of them is frozen.</summary>
+/// <summary>Tests that the exclusive periods of different partitions never overlap (I31), with real daemons that are partitioned or frozen.</summary>
 public sealed class ExclusiveTests(ITestOutputHelper output) : QuorumTest(output)
 {
     private static readonly int[] All = [1, 2, 3, 4, 5];
@@ -24,8 +24,8 @@ public sealed class ExclusiveTests(ITestOutputHelper output) : QuorumTest(output
         var cut = Stopwatch.GetTimestamp();
         Cluster.Network.Split(Side, [4, 5]);
         await ExclusiveAsync(Side);
-        Output.WriteLine($"the majority acts alone {Stopwatch.GetElapsedTime(cut).TotalMilliseconds:0} ms after the cut");
-        await Eventually.HoldsAsync("the command say so", SettleLimit, () => Exclusive(1) == Quorate);   // a busy machine may lose another node for a moment
+        Output.WriteLine($"the majority's exclusive period began {Stopwatch.GetElapsedTime(cut).TotalMilliseconds:0} ms after the partition");
+        await Eventually.HoldsAsync("mbr check quorum --exclusive succeeds", SettleLimit, () => Exclusive(1) == Quorate);   // On a busy host, another node may briefly drop out.
         Assert.Equal(NotQuorate, Exclusive(4));
 
         Cluster.Network.Heal();
@@ -42,14 +42,14 @@ public sealed class ExclusiveTests(ITestOutputHelper output) : QuorumTest(output
 
         Node(5).Daemon.Pause();
         var frozen = _asking[4].Samples[^1].Verdict;
-        await Eventually.HoldsAsync("the others act alone without node 5", SettleLimit, () => Rest.All(node => _asking[node - 1].IsExclusive(Rest)));
-        Assert.True(Stopwatch.GetTimestamp() > frozen.QuorateUntilNs, "the others act while the last answer of the frozen node still counts");
+        await Eventually.HoldsAsync("an exclusive period of the other nodes without node 5", SettleLimit, () => Rest.All(node => _asking[node - 1].IsExclusive(Rest)));
+        Assert.True(Stopwatch.GetTimestamp() > frozen.QuorateUntilNs, "the other nodes' exclusive period began before the frozen node's had ended");
         var thawed = Stopwatch.GetTimestamp();
         Node(5).Daemon.Resume();
 
         await ExclusiveAsync(All);
         var first = _asking[4].Samples.First(sample => sample.At > thawed).Verdict;
-        Assert.True(first.QuorateUntilNs <= thawed || first.View.Id != frozen.View.Id, $"the thawed daemon vouched for its old view until {first.QuorateUntilNs}, thawed at {thawed}");
+        Assert.True(first.QuorateUntilNs <= thawed || first.View.Id != frozen.View.Id, $"the resumed daemon reported quorum in its old view until {first.QuorateUntilNs}, although it resumed at {thawed}");
         await JudgeAsync();
     }
 
@@ -60,7 +60,7 @@ public sealed class ExclusiveTests(ITestOutputHelper output) : QuorumTest(output
     }
 
     private Task ExclusiveAsync(int[] nodes) => Eventually.HoldsAsync(
-        $"nodes {string.Join(',', nodes)} may act alone", SettleLimit * 2, () => nodes.All(node => _asking[node - 1].IsExclusive(nodes)));
+        $"an exclusive period of nodes {string.Join(',', nodes)}", SettleLimit * 2, () => nodes.All(node => _asking[node - 1].IsExclusive(nodes)));
 
     private int Exclusive(int node)
     {
@@ -75,6 +75,6 @@ public sealed class ExclusiveTests(ITestOutputHelper output) : QuorumTest(output
         var checker = ExclusiveRecorder.Check(_asking);
 
         Assert.Empty(checker.Violations);
-        Assert.True(checker.ExclusiveTimes >= 10, $"only {checker.ExclusiveTimes} exclusive times were told");
+        Assert.True(checker.ExclusiveTimes >= 10, $"only {checker.ExclusiveTimes} exclusive periods were reported");
     }
 }

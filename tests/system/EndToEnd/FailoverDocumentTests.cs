@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>docs/operating/failover.md, done as written: its section of the configuration, and each command of "Every day" in its order.</summary>
+/// <summary>Runs docs/operating/failover.md as written: its configuration example, then each command under "Common commands" in order.</summary>
 public sealed partial class FailoverDocumentTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
@@ -27,16 +27,16 @@ public sealed partial class FailoverDocumentTests(ITestOutputHelper output) : Cl
 
         Assert.Equal(12, commands.Length);
         Assert.Contains("running", Type("mbr resource show web"), StringComparison.Ordinal);
-        Assert.Contains("n2", Type("mbr resource show web-ip"), StringComparison.Ordinal);   // moved there, and left there
+        Assert.Contains("n2", Type("mbr resource show web-ip"), StringComparison.Ordinal);   // The commands moved it to n2, and it stays there.
     }
 
-    /// <summary>What it prints; the test fails when its exit code is not 0.</summary>
+    /// <summary>Runs an <c>mbr</c> command and returns its output. The test fails if the exit code is not 0.</summary>
     private string Type(string command) => Command.Run(DaemonProgram.Cli, [.. command.Split(' ').Skip(1), "--socket", Node(3).SocketPath]);
 
     [GeneratedRegex("```yaml\n(?<text>.*?)```", RegexOptions.Singleline)]
     private static partial Regex Section();
 
-    [GeneratedRegex("## Every day.*?## ", RegexOptions.Singleline)]
+    [GeneratedRegex("## Common commands.*?## ", RegexOptions.Singleline)]
     private static partial Regex EveryDay();
 
     [GeneratedRegex("`(?<command>mbr [^`]+)`")]

@@ -5,17 +5,17 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>What goes wrong on machines that run resources: each fault has a state and a sentence, and the other resources stay where they are.</summary>
+/// <summary>Tests faults on nodes that run resources. Each fault must be reported with a state and a reason, and must not move other resources.</summary>
 public class FailoverFaultTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const string Keeper = "membership-keeper";
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
 
-    /// <summary>One cluster for all of it, because to build one takes longer than each fault.</summary>
+    /// <summary>All faults share one cluster, because starting a cluster takes longer than testing a fault.</summary>
     [RootFact]
     public async Task Each_fault_is_told_in_a_sentence_and_moves_no_other_resource()
     {
-        var taken = VirtualNetwork.Address(VirtualNetwork.StrangerFirst);   // of a machine outside the cluster
+        var taken = VirtualNetwork.Address(VirtualNetwork.StrangerFirst);   // This address belongs to a host outside the cluster.
         await StartAsync(new ClusterPlan
         {
             Strangers = 1,
@@ -29,13 +29,13 @@ public class FailoverFaultTests(ITestOutputHelper output) : ClusterTest(output)
 
                 """,
         });
-        var first = (await IsAsync("web", "running")).GetProperty("owner").GetString()!;   // what runs has one
+        var first = (await IsAsync("web", "running")).GetProperty("owner").GetString()!;   // A running resource has an owner.
 
-        await HasFailedAsync("taken-ip", "another machine has it");
-        await HasFailedAsync("lost-ip", "there is no interface eth9");
-        await HasFailedAsync("broken", "ended with exit code 1");
+        await HasFailedAsync("taken-ip", "is already in use on the network of");
+        await HasFailedAsync("lost-ip", "network interface eth9 not found");
+        await HasFailedAsync("broken", "exited with code 1");
 
-        // An earlier owner of this cluster is no stranger.
+        // A previous owner in the same cluster must not count as an address conflict.
         var next = first == "n1" ? "n2" : "n1";
         Mbr("resource", "move", "web-ip", next);
         Mbr("resource", "move", "web-ip", first);
@@ -44,9 +44,9 @@ public class FailoverFaultTests(ITestOutputHelper output) : ClusterTest(output)
         var node = first[1] - '0';
         var (keeper, program) = (Find(node, Keeper), Find(node, "sleep"));
         Command.Run("ip", "netns", "exec", Cluster.Network.Namespace(node), "nft", "flush", "ruleset");
-        await Eventually.HoldsAsync("the guard back", Limit, () => IsGuarded(node));
+        await Eventually.HoldsAsync("the restored nftables guard", Limit, () => IsGuarded(node));
         Command.Run("kill", "-KILL", $"{keeper}");
-        await Eventually.HoldsAsync("another keeper", Limit, () => Find(node, Keeper) is not 0 and var later && later != keeper);
+        await Eventually.HoldsAsync("a restarted keeper", Limit, () => Find(node, Keeper) is not 0 and var later && later != keeper);
         await IsAsync("web", "running");
 
         Assert.Equal(program, Find(node, "sleep"));
@@ -75,7 +75,7 @@ public class FailoverFaultTests(ITestOutputHelper output) : ClusterTest(output)
 
     private bool IsGuarded(int node) => Command.Run("ip", "netns", "exec", Cluster.Network.Namespace(node), "nft", "list", "ruleset").Contains("expires", StringComparison.Ordinal);
 
-    /// <summary>Id of the one program of that name on a node's machine; 0: there is none.</summary>
+    /// <summary>Returns the id of the only process with this executable name on a node, or 0 if there is none.</summary>
     private int Find(int node, string program) => Command.Run("ip", "netns", "pids", Cluster.Network.Namespace(node)).Split('\n', StringSplitOptions.RemoveEmptyEntries)
         .Select(int.Parse).SingleOrDefault(id => new FileInfo($"/proc/{id}/exe").LinkTarget?.EndsWith($"/{program}", StringComparison.Ordinal) == true);
 }

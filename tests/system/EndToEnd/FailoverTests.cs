@@ -8,7 +8,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>A resource of type ip on three machines, seen from a fourth that asks it every ten milliseconds.</summary>
+/// <summary>Tests the failover of a virtual IP among three nodes, observed by a fourth host that pings it every 10 ms.</summary>
 public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const string Address = "10.98.0.100";
@@ -38,7 +38,7 @@ public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
 
         var answers = await AskWhileAsync(async () =>
         {
-            Cluster.Network.Split([owner], others);   // whoever asks still reaches both sides
+            Cluster.Network.Split([owner], others);   // The pinging host still reaches both partitions.
             await Eventually.HoldsAsync("another owner", Limit, () => others.Any(Has));
             Cluster.Network.Heal();
             await Cluster.OneViewAsync(Limit);
@@ -57,7 +57,7 @@ public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
 
     private bool Has(int host) => Cluster.Network.HasAddress(host, Address) && Cluster.Node(host).IsRunning;
 
-    /// <summary>Which card answered, and when, while something happened.</summary>
+    /// <summary>Pings the virtual IP while a fault is injected. Returns the time and the source MAC address of each reply.</summary>
     private async Task<IReadOnlyList<(double At, string Card)>> AskWhileAsync(Func<Task> happens)
     {
         var file = Path.Combine(Cluster.Folder, "answers.pcap");
@@ -93,14 +93,14 @@ public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
         }
     }
 
-    /// <summary>From now on there was an answer.</summary>
+    /// <summary>Discards pending replies and waits for a new echo reply.</summary>
     private static async Task AnsweredAsync(Socket socket)
     {
         while (socket.Available > 0) IsAnswer(socket);
-        await Eventually.HoldsAsync("an answer", Limit, () => socket.Available > 0 && IsAnswer(socket));
+        await Eventually.HoldsAsync("an echo reply", Limit, () => socket.Available > 0 && IsAnswer(socket));
     }
 
-    /// <summary>Takes one message. The asking machine's own kernel sends some too, while nobody has the address.</summary>
+    /// <summary>Receives one ICMP message and returns true if it is an echo reply. The local kernel also sends ICMP messages while no node has the address.</summary>
     private static bool IsAnswer(Socket socket)
     {
         const int EchoReply = 0, HeaderWords = 0x0F;
@@ -113,8 +113,8 @@ public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
     private void OneAfterTheOther(IReadOnlyList<(double At, string Card)> answers, int owners)
     {
         var changes = answers.Zip(answers.Skip(1)).Where(pair => pair.First.Card != pair.Second.Card).ToList();
-        foreach (var (last, first) in changes) Output.WriteLine($"silent for {(first.At - last.At) * 1000:F0} ms between {last.Card} and {first.Card}");
+        foreach (var (last, first) in changes) Output.WriteLine($"downtime of {(first.At - last.At) * 1000:F0} ms between {last.Card} and {first.Card}");
         Assert.Equal(owners, answers.Select(answer => answer.Card).Distinct().Count());
-        Assert.Equal(owners - 1, changes.Count);   // nobody answered again after the next one had begun
+        Assert.Equal(owners - 1, changes.Count);   // No previous owner replied after its successor had started.
     }
 }

@@ -6,11 +6,11 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Processes end, on purpose or not, and come back.</summary>
-/// <remarks>Limits are what must happen on a busy machine; the promised times are measured by bench/detect.</remarks>
+/// <summary>Tests daemons that crash or shut down, and then restart.</summary>
+/// <remarks>The timeouts here are generous enough for a busy host. bench/detect measures the documented detection times.</remarks>
 public class FailureTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    /// <summary>token + consensus of the lan profile, plus half a second: the bound even where link evidence fails.</summary>
+    /// <summary>The token and consensus timeouts of the lan profile, plus 500 ms. This bound holds even if link-level failure detection does not work.</summary>
     private static readonly TimeSpan DetectionLimit = TimeSpan.FromMilliseconds(2700);
 
     private static readonly TimeSpan RestartLimit = TimeSpan.FromSeconds(8);
@@ -54,7 +54,7 @@ public class FailureTests(ITestOutputHelper output) : ClusterTest(output)
         Node(3).Daemon.Kill();
         await Node(3).Daemon.ExitAsync(DetectionLimit);
         Node(3).Start();
-        await Eventually.HoldsAsync("a view with the new boot", RestartLimit, async () =>
+        await Eventually.HoldsAsync("a view with the new incarnation", RestartLimit, async () =>
             await Node(1).ViewAsync() is { } view && view.Members.Any(member => member.Node == 3 && member.Boot != BootOf(before, 3)));
         var after = await Cluster.OneViewAsync(RestartLimit);
 
@@ -90,11 +90,11 @@ public class FailureTests(ITestOutputHelper output) : ClusterTest(output)
         var code = await Node(3).Daemon.ExitAsync(RestartLimit);
         await Cluster.OneViewAsync(DetectionLimit, NodesOf(1, 2));
 
-        // Nothing is unknown: what the survivors have was confirmed, what was confirmed the survivors have.
+        // No outcome is in doubt: the survivors delivered exactly the messages that were confirmed to the sender.
         var confirmed = receipts.Where(receipt => receipt.Failure.Length == 0).Select(receipt => receipt.Counter).Order().ToArray();
         Output.WriteLine($"{receipts.Count} receipts, {confirmed.Length} of them confirmations; survivors have {survivors[0].MessageCount}; {broken?.Status.Detail}");
         foreach (var refused in receipts.Where(receipt => receipt.Failure.Length > 0).GroupBy(receipt => (IsTaken: receipt.Counter > 0, receipt.Failure)))
-            Output.WriteLine($"{refused.Count()} {(refused.Key.IsTaken ? "taken and then" : "")} refused: {refused.Key.Failure}");
+            Output.WriteLine($"{refused.Count()} {(refused.Key.IsTaken ? "accepted and then" : "")} rejected: {refused.Key.Failure}");
         await Eventually.HoldsAsync("exactly the confirmed messages at each survivor", DetectionLimit, () =>
             survivors.All(survivor => survivor.Messages.Select(item => item.Event.Message.Counter).Order().SequenceEqual(confirmed)),
             () => $"{confirmed.Length} confirmed, {receipts.Count} receipts, survivors have {string.Join(", ", survivors.Select(survivor => survivor.MessageCount))}");

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>docs/operating/fencing.md, typed on machines whose management boards really switch them off and on.</summary>
+/// <summary>Runs docs/operating/fencing.md as written, on simulated hosts whose fake BMCs really power them off and on.</summary>
 public sealed partial class FencingDocumentTests(ITestOutputHelper output)
 {
     private const string File = "/etc/membership/membership.yaml";
@@ -49,7 +49,7 @@ public sealed partial class FencingDocumentTests(ITestOutputHelper output)
     [GeneratedRegex("```yaml\n(?<text>.*?)```", RegexOptions.Singleline)]
     private static partial Regex Section();
 
-    [GeneratedRegex("## Every day.*?## ", RegexOptions.Singleline)]
+    [GeneratedRegex("## Common commands.*?## ", RegexOptions.Singleline)]
     private static partial Regex EveryDay();
 
     [GeneratedRegex("`(?<command>mbr [^`]+)`")]

@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>What must never run twice, on machines that the cluster switches off and on again by their power devices.</summary>
+/// <summary>Tests exclusive resources on hosts that the cluster fences and powers on again through their fence devices.</summary>
 public sealed class FencingTests(ITestOutputHelper output)
 {
     internal const string Tools = "perl python3 nsenter unshare setsid systemctl";
@@ -24,11 +24,11 @@ public sealed class FencingTests(ITestOutputHelper output)
     {
         await using var pair = await FencedCluster.StartAsync(FencedCluster.Pair, output.WriteLine);
         var runs = pair.CountOf("db");
-        await MovesAsync(pair, "disk", "the cable between the two was cut", _ => TypeAsync(pair, BootedMachines.Switch, $"{WaysOfPair.Isolate} on; done"));
-        await Eventually.HoldsAsync("n2 on again", FencedCluster.Limit, () => pair.Power.Asked(FencedCluster.Strip).Contains("on 2"));
+        await MovesAsync(pair, "disk", "the link between the two nodes failed", _ => TypeAsync(pair, BootedMachines.Switch, $"{WaysOfPair.Isolate} on; done"));
+        await Eventually.HoldsAsync("n2 is powered on again", FencedCluster.Limit, () => pair.Power.Asked(FencedCluster.Strip).Contains("on 2"));
         await TypeAsync(pair, BootedMachines.Switch, $"{WaysOfPair.Isolate} off; done");
         await pair.IsWellAsync();
-        Assert.Equal(runs, pair.CountOf("db"));   // the one that ran it went on
+        Assert.Equal(runs, pair.CountOf("db"));   // The node that ran db kept running it.
         Assert.DoesNotContain("off 1", pair.Power.Asked(FencedCluster.Strip));
         pair.AssertNeverTwo();
     }
@@ -38,22 +38,22 @@ public sealed class FencingTests(ITestOutputHelper output)
         await using var cluster = await FencedCluster.StartAsync(FencedCluster.Three, output.WriteLine);
         var machines = cluster.Machines;
 
-        await MovesAsync(cluster, "db", "its machine lost its power", machines.PowerOffAsync);
+        await MovesAsync(cluster, "db", "its host lost power", machines.PowerOffAsync);
         await cluster.IsWellAsync();
 
-        await MovesAsync(cluster, "db", "its machine was cut off", machine => CutAsync(cluster, machine));
+        await MovesAsync(cluster, "db", "its node was isolated", machine => CutAsync(cluster, machine));
         await cluster.IsWellAsync();
 
-        await MovesAsync(cluster, "disk", "it could not end where it was", machine => TypeAsync(cluster, machine, $"touch /run/busy; mbr node standby {machine} --wait 0"));
+        await MovesAsync(cluster, "disk", "it failed to stop on its node", machine => TypeAsync(cluster, machine, $"touch /run/busy; mbr node standby {machine} --wait 0"));
         await cluster.IsWellAsync();
         cluster.AssertNeverTwo();
     }
 
-    /// <summary>The strip still gives power to a machine that has burnt out, so each of the two waits for its turn.</summary>
+    /// <summary>Tests a two-node cluster. The PDU still reports power for a host that has died, so each node waits for its turn to fence.</summary>
     private async Task PairAsync()
     {
         await using var pair = await FencedCluster.StartAsync(FencedCluster.Pair, output.WriteLine);
-        await MovesAsync(pair, "db", $"its machine lost its power, of a pair with a delay of {FencedCluster.PairDelay.TotalSeconds} s", pair.Machines.PowerOffAsync);
+        await MovesAsync(pair, "db", $"its host lost power, in a two-node cluster with a fencing delay of {FencedCluster.PairDelay.TotalSeconds} s", pair.Machines.PowerOffAsync);
         await pair.IsWellAsync();
 
         await DiesWithItsDeviceAsync(pair);
@@ -61,13 +61,13 @@ public sealed class FencingTests(ITestOutputHelper output)
         pair.AssertNeverTwo();
     }
 
-    /// <summary>As a management board does.</summary>
+    /// <summary>Tests a host whose fence device fails together with it, as a BMC does when the host loses power.</summary>
     private async Task DiesWithItsDeviceAsync(FencedCluster cluster)
     {
         var lost = cluster.OwnerOf("db");
         var other = cluster.Machines.Names.First(name => name != lost);
         cluster.Power.Behaves(FencedCluster.Strip, $"dead.{lost[1..]}");
-        await MovesAsync(cluster, "db", "its machine and the device died, and an operator has looked", async machine =>
+        await MovesAsync(cluster, "db", "its host and fence device failed, and an operator confirmed that it is down", async machine =>
         {
             await cluster.Machines.PowerOffAsync(machine);
             var problem = await cluster.SaysAsync(other, "db", machine, "do not answer");
@@ -76,10 +76,10 @@ public sealed class FencingTests(ITestOutputHelper output)
         });
         cluster.Power.BehavesAgain(FencedCluster.Strip, $"dead.{lost[1..]}");
         await cluster.Machines.BootAsync(lost);
-        await TypeAsync(cluster, other, $"mbr fence test {lost}");   // or its devices are a problem until they are asked again
+        await TypeAsync(cluster, other, $"mbr fence test {lost}");   // Otherwise its fence devices are reported as a problem until their next check.
     }
 
-    /// <summary>Its device says that it has switched, and has done nothing.</summary>
+    /// <summary>Tests a fence device that reports success without switching off the power.</summary>
     private async Task LiesAsync()
     {
         await using var cluster = await FencedCluster.StartAsync(FencedCluster.Three, output.WriteLine);
@@ -87,7 +87,7 @@ public sealed class FencingTests(ITestOutputHelper output)
         var other = cluster.Machines.Names.First(name => name != cut);
         cluster.Power.Behaves(FencedCluster.Strip, "lies");
         await CutAsync(cluster, cut);
-        await cluster.SaysAsync(other, "db", "does not run", cut, "3 times within an hour");
+        await cluster.SaysAsync(other, "db", "is blocked", cut, "3 times within an hour");
         Assert.Equal(3, cluster.Power.Asked(FencedCluster.Strip).Count(line => line == $"off {cut[1..]}"));
         Assert.Equal(runs, cluster.CountOf("db"));
 
@@ -100,18 +100,18 @@ public sealed class FencingTests(ITestOutputHelper output)
     {
         await using var cluster = await FencedCluster.StartAsync(FencedCluster.Three, output.WriteLine);
         cluster.Power.Behaves(FencedCluster.Strip, "slow", "2 off");
-        await MovesAsync(cluster, "db", "its machine was cut off, and the device needs 2 s", machine => CutAsync(cluster, machine));
+        await MovesAsync(cluster, "db", "its node was isolated and the fence device took 2 s", machine => CutAsync(cluster, machine));
         cluster.Power.BehavesAgain(FencedCluster.Strip, "slow");
         await cluster.IsWellAsync();
 
-        // One of the two supplies of n3 has a device that nobody reaches: n3 runs on, cut off from the others.
+        // The fence device of one of n3's two power supplies is unreachable, so n3 keeps running while it is isolated.
         await TypeAsync(cluster, "n1", "mbr resource move db n3");
         cluster.Power.Behaves(FencedCluster.SecondStrip, "dead");
-        await MovesAsync(cluster, "db", "one of two power strips was mended", async machine =>
+        await MovesAsync(cluster, "db", "the second PDU was repaired", async machine =>
         {
             var runs = cluster.CountOf("db");
             await CutAsync(cluster, machine);
-            await cluster.SaysAsync("n1", "db", "does not run", FencedCluster.SecondStrip);
+            await cluster.SaysAsync("n1", "db", "is blocked", FencedCluster.SecondStrip);
             Assert.Equal(runs, cluster.CountOf("db"));
             cluster.Power.BehavesAgain(FencedCluster.SecondStrip, "dead");
         });
@@ -119,13 +119,13 @@ public sealed class FencingTests(ITestOutputHelper output)
         cluster.AssertNeverTwo();
     }
 
-    /// <summary>Something happens to the machine of a service, and the service begins on another one.</summary>
+    /// <summary>Injects a fault on the node that runs a service, and asserts that the service starts on another node.</summary>
     private async Task MovesAsync(FencedCluster cluster, string service, string what, Func<string, Task> happens)
     {
         var (lost, runs, at) = (cluster.OwnerOf(service), cluster.CountOf(service), DateTime.UtcNow);
         await happens(lost);
         var next = await cluster.RunsAsync(service, runs);
-        output.WriteLine($"{service} runs on {next.Machine} {(next.At - at).TotalSeconds:0.00} s after {what} ({lost})");
+        output.WriteLine($"{service} started on {next.Machine} {(next.At - at).TotalSeconds:0.00} s after {what} ({lost})");
         Assert.NotEqual(lost, next.Machine);
     }
 

@@ -7,7 +7,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>A cluster comes together and orders messages.</summary>
+/// <summary>Tests that daemons form a cluster and deliver messages in a total order.</summary>
 public class FormationTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const int MessagesPerNode = 3334;

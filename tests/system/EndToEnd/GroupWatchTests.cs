@@ -7,10 +7,10 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>An operator's watch of a group that stood still goes on where it was.</summary>
+/// <summary>Tests that a stalled <c>mbr group watch</c> can resume at the position where it was disconnected.</summary>
 public class GroupWatchTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    /// <summary>More than the connection to a client that stands still takes, less than the daemon keeps.</summary>
+    /// <summary>More messages than the connection to a stalled client can buffer, but fewer than the daemon retains.</summary>
     private const int Messages = 40_000;
 
     private const int FewMessages = 100;
@@ -22,22 +22,22 @@ public class GroupWatchTests(ITestOutputHelper output) : ClusterTest(output)
     {
         await StartAsync(new ClusterPlan { Nodes = 2 });
         using var stopped = new Mbr(Node(1), "group", "watch", "g", "--json");
-        await Eventually.HoldsAsync("the members as the watch begins", Limit, () => stopped.Lines.Count == 1);
+        await Eventually.HoldsAsync("the initial member list of the watch", Limit, () => stopped.Lines.Count == 1);
         stopped.Signal("STOP");
 
         var sent = Send(2, Messages);
-        await Eventually.HoldsAsync("the daemon cuts the watch off", Limit, () => Node(1).Daemon.Lines.Any(line => line.Text.Contains("its watch of group g", StringComparison.Ordinal)));
+        await Eventually.HoldsAsync("the daemon disconnects the watch", Limit, () => Node(1).Daemon.Lines.Any(line => line.Text.Contains("its watch of group g", StringComparison.Ordinal)));
         sent.AddRange(Send(2, FewMessages));
         stopped.Signal("CONT");
         Assert.Equal(1, await stopped.ExitAsync(Limit));
         var before = stopped.Lines;
         var cut = JsonDocument.Parse(before[^1]).RootElement;
         Assert.Equal("cut", cut.GetProperty("event").GetString());
-        Output.WriteLine($"{before.Count} lines before the cut, {before[^1]}");
+        Output.WriteLine($"{before.Count} lines before the disconnect, {before[^1]}");
 
         var resume = cut.GetProperty("resume").GetUInt64().ToString(CultureInfo.InvariantCulture);
-        using var again = new Mbr(Node(1), "group", "watch", "g", "--json", "--after", resume, "--boot", cut.GetProperty("boot").GetString()!);   // as it came
-        await Eventually.HoldsAsync("the leave of the last sender", Limit, () => Changes(before[1..^1].Concat(again.Lines)).Count == 4);
+        using var again = new Mbr(Node(1), "group", "watch", "g", "--json", "--after", resume, "--boot", cut.GetProperty("boot").GetString()!);   // The values are passed on exactly as the disconnect event reported them.
+        await Eventually.HoldsAsync("the leave event of the last sender", Limit, () => Changes(before[1..^1].Concat(again.Lines)).Count == 4);
         var lines = before[1..^1].Concat(again.Lines).ToList();
 
         Assert.InRange(before.Count, 2, Messages);
@@ -45,7 +45,7 @@ public class GroupWatchTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Equal(["join", "leave", "join", "leave"], Changes(lines));
     }
 
-    // Their counters, as the receipts of another node have them.
+    // Sends messages through a node and returns the message counters from its receipts.
     private List<ulong> Send(int node, int count) =>
         [.. Command.Run(DaemonProgram.Cli, "group", "send", "g", "--json", "--size", "16", "--count", count.ToString(CultureInfo.InvariantCulture), "--socket", Node(node).SocketPath)
             .Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonDocument.Parse(line).RootElement)
@@ -56,7 +56,7 @@ public class GroupWatchTests(ITestOutputHelper output) : ClusterTest(output)
 
     private static string? Event(string line) => JsonDocument.Parse(line).RootElement.GetProperty("event").GetString();
 
-    /// <summary>A command of an operator that goes on until it is ended.</summary>
+    /// <summary>A long-running <c>mbr</c> process whose output lines are collected.</summary>
     private sealed class Mbr : IDisposable
     {
         private readonly Process _process;
@@ -65,7 +65,7 @@ public class GroupWatchTests(ITestOutputHelper output) : ClusterTest(output)
         public Mbr(ClusterNode node, params string[] arguments)
         {
             var start = new ProcessStartInfo(DaemonProgram.Cli, [.. arguments, "--socket", node.SocketPath]) { RedirectStandardOutput = true };
-            _process = Process.Start(start) ?? throw new InvalidOperationException("mbr cannot be started");
+            _process = Process.Start(start) ?? throw new InvalidOperationException("cannot start mbr");
             _process.OutputDataReceived += (_, line) =>
             {
                 if (line.Data is not { } text) return;
@@ -86,7 +86,7 @@ public class GroupWatchTests(ITestOutputHelper output) : ClusterTest(output)
 
         public async Task<int> ExitAsync(TimeSpan limit)
         {
-            await _process.WaitForExitAsync().WaitAsync(limit);   // with all of its output
+            await _process.WaitForExitAsync().WaitAsync(limit);   // This also waits until all output has been read.
             return _process.ExitCode;
         }
 

@@ -3,17 +3,17 @@ using Xunit;
 
 namespace Membership.EndToEnd;
 
-/// <summary>What must hold between the recordings of different nodes, whatever was done to the cluster.</summary>
+/// <summary>Assertions on the recorded event streams of a cluster's nodes.</summary>
 public static class HistoryAssert
 {
-    /// <summary>All invariants of the ring (docs/protocol/invariants.md) hold in these recordings, and they are not empty.</summary>
+    /// <summary>Asserts that the recordings are not empty and satisfy all ring invariants (docs/protocol/invariants.md).</summary>
     public static void Holds(IReadOnlyList<RingRecorder> recorders)
     {
         Assert.All(recorders, recorder => Assert.NotEmpty(recorder.Views));
         Assert.Empty(RecordedHistory.Check(recorders).Select(violation => violation.ToString()));
     }
 
-    /// <summary>No daemon installed a regular view beyond the one in force when the recording began.</summary>
+    /// <summary>Asserts that no daemon has installed a new view since its recording began.</summary>
     public static void NoViewChange(IEnumerable<RingRecorder> recorders)
     {
         foreach (var recorder in recorders)

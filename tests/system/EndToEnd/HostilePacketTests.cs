@@ -7,7 +7,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Somebody on the wire who does not have the key sends what he likes, with any source address.</summary>
+/// <summary>Tests an attacker on the network who lacks the cluster key and sends arbitrary packets with any source address.</summary>
 public class HostilePacketTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const int ShotsPerSecond = 20_000;
@@ -17,7 +17,7 @@ public class HostilePacketTests(ITestOutputHelper output) : ClusterTest(output)
     private static readonly TimeSpan RecordingLength = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RestartLimit = TimeSpan.FromSeconds(8);
 
-    /// <summary>Datagrams the kernel drops before the daemon reads them are nobody's to count.</summary>
+    /// <summary>The minimum share of hostile packets that the daemons must count. The kernel may drop some before a daemon reads them.</summary>
     private const double CountedShareMin = 0.5;
 
     [RootFact]
@@ -87,13 +87,13 @@ public class HostilePacketTests(ITestOutputHelper output) : ClusterTest(output)
         Cluster.WriteKey(RandomNumberGenerator.GetBytes(32));
         Node(3).Start();
         await Cluster.OneViewAsync(RestartLimit, Node(3));
-        await Eventually.HoldsAsync("refused datagrams of node 3 at node 1", RestartLimit, async () =>
+        await Eventually.HoldsAsync("node 1 rejects the packets of node 3", RestartLimit, async () =>
             (await Node(1).Api.GetStatusAsync()).Dropped.GetValueOrDefault("bad_tag") > 10);
 
         HistoryAssert.NoViewChange(recorders);
     }
 
-    /// <summary>Fires for a while with the ring under load, then looks for harm.</summary>
+    /// <summary>Sends hostile packets while the ring is under load, then asserts that they were counted and did no harm.</summary>
     private async Task AttackAsync(Action<PacketGun, long> shot, params string[] reasons)
     {
         var recorders = await Cluster.RecordAsync([.. Cluster.Nodes]);
@@ -106,7 +106,7 @@ public class HostilePacketTests(ITestOutputHelper output) : ClusterTest(output)
         await load.StopAsync();
         var after = await Task.WhenAll(Cluster.Nodes.Select(node => node.Api.GetStatusAsync()));
 
-        Output.WriteLine($"{reached:0} shots/s; node 1 dropped {string.Join(", ", after[0].Dropped)}");
+        Output.WriteLine($"{reached:0} packets/s; node 1 dropped {string.Join(", ", after[0].Dropped)}");
         HistoryAssert.NoViewChange(recorders);
         Assert.Equal((load.Sent, 0, null), (load.Delivered, load.Refused, load.Broken));
         HistoryAssert.Holds(recorders);
@@ -116,7 +116,7 @@ public class HostilePacketTests(ITestOutputHelper output) : ClusterTest(output)
             Assert.InRange(Cluster.Nodes[i].Daemon.Lines.Count - linesBefore[i], 0, (int)(LogLinesPerSecondMax * Attack.TotalSeconds));
     }
 
-    /// <summary>What the daemons send each other under load.</summary>
+    /// <summary>Captures the packets that the daemons exchange under load.</summary>
     private async Task<IReadOnlyList<CapturedDatagram>> RecordTrafficAsync()
     {
         await using var capture = await PacketCapture.StartAsync(Cluster.Network, link: 0, Path.Combine(Cluster.Folder, "capture"));

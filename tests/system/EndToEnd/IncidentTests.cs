@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Ten things that happen to a cluster. Its history names the cause of each, also when all daemons have been started anew.</summary>
+/// <summary>Causes ten incidents in a cluster and checks that the event history reports the cause of each, even after all daemons have restarted.</summary>
 [Trait("Depth", "system")]
 public sealed class IncidentTests
 {
@@ -19,23 +19,23 @@ public sealed class IncidentTests
         var pid = $"membership-incidents-{Environment.ProcessId}";
         await using var cluster = new LoopbackCluster(3, $"resources:\n{Web.Replace("PID", pid, StringComparison.Ordinal)}");
         await cluster.StartAllAsync();
-        await ToldAsync(cluster, "web runs on n1", "node n1 is the first of those it prefers");
+        await ToldAsync(cluster, "web is running on n1", "node n1 is the first of those it prefers");
 
         using (var web = Process.GetProcessById(int.Parse(await File.ReadAllTextAsync($"/tmp/{pid}"), CultureInfo.InvariantCulture))) web.Kill();
-        await ToldAsync(cluster, "web runs on n1", "it failed on n1: ");
+        await ToldAsync(cluster, "web is running on n1", "it failed on n1: ");
 
         Mbr(cluster, "node", "standby", "n1");
-        await ToldAsync(cluster, "web runs on n", "n1 is in standby");
+        await ToldAsync(cluster, "web is running on n", "n1 is in standby");
         Mbr(cluster, "node", "online", "n1");
         Mbr(cluster, "resource", "move", "web", "n1");
-        await ToldAsync(cluster, "web runs on n1, before that on n", "an operator moved it to node n1");
+        await ToldAsync(cluster, "web is running on n1, moved from n", "an operator moved it to node n1");
         Mbr(cluster, "resource", "stop", "web");
         await ToldAsync(cluster, "web is stopped", "an operator stopped it");
         Mbr(cluster, "resource", "start", "web");
 
         cluster.Configure([1, 2, 3], votesOfFirst: 2);
         Mbr(cluster, "config", "reload");
-        await ToldAsync(cluster, "changed files are in force: ", "nodes.n1.votes: 1 -> 2");
+        await ToldAsync(cluster, "configuration changed: ", "nodes.n1.votes: 1 -> 2");
         cluster.Configure(1, 2, 3);
         Mbr(cluster, "config", "reload");
 
@@ -47,20 +47,20 @@ public sealed class IncidentTests
         }
 
         var lost = DateTimeOffset.Now;
-        await ToldAsync(cluster, "web runs on n", "n1 is lost");
-        await ToldAsync(cluster, "others may have what programs on n1 had locked: orders", "n1 is lost");
+        await ToldAsync(cluster, "web is running on n", "n1 is lost");
+        await ToldAsync(cluster, "locks held by clients on n1 were released: orders", "n1 is lost");
         cluster.Start(1);
         await cluster.FormAsync();
-        await ToldAsync(cluster, "n1 is in the cluster", "");
+        await ToldAsync(cluster, "n1 has joined the cluster", "");
 
         cluster.Kill(1);
         cluster.Kill(3);
-        await ToldAsync(cluster, "n2 has no quorum: nothing may run there", "1 of 3 votes, need 2");
+        await ToldAsync(cluster, "n2 has no quorum and cannot run resources", "1 of 3 votes, need 2");
 
         var before = Events(cluster);
         cluster.Kill(2);
         await cluster.StartAllAsync();
-        await ToldAsync(cluster, "the daemon of n2 has started", "nothing is known here of what happened since");
+        await ToldAsync(cluster, "the daemon on n2 started", "this node has recorded no events since");
         Assert.Subset(Events(cluster).ToHashSet(), before.ToHashSet());
         var why = Mbr(cluster, "why", "web", "--at", (lost + TimeSpan.FromSeconds(2)).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture));
         Assert.Contains("n1 is lost", why, StringComparison.Ordinal);
@@ -73,9 +73,9 @@ public sealed class IncidentTests
     private static List<(string At, string Text, string Reason)> Events(LoopbackCluster cluster)
     {
         using var history = JsonDocument.Parse(Mbr(cluster, "history", "--last", "1000", "--json"));
-        return [.. history.RootElement.GetProperty("events").EnumerateArray().Select(static happened => (happened.GetProperty("at").GetString()!, happened.GetProperty("text").GetString()!, happened.GetProperty("reason").GetString()!))];   // each has them
+        return [.. history.RootElement.GetProperty("events").EnumerateArray().Select(static happened => (happened.GetProperty("at").GetString()!, happened.GetProperty("text").GetString()!, happened.GetProperty("reason").GetString()!))];   // Every event has these properties.
     }
 
-    /// <summary>As n2 sees it.</summary>
+    /// <summary>Runs <c>mbr</c> against n2 and returns its output.</summary>
     private static string Mbr(LoopbackCluster cluster, params string[] words) => Command.Run(DaemonProgram.Cli, [.. words, "--socket", cluster.Socket(2)]);
 }

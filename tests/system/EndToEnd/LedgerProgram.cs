@@ -6,7 +6,7 @@ using Membership.Namespaces;
 
 namespace Membership.EndToEnd;
 
-/// <summary>The sample Ledger at one node: started again when it was killed.</summary>
+/// <summary>A process of the Ledger sample that is connected to one node. Tests can freeze it, or kill and restart it.</summary>
 internal sealed class LedgerProgram : IDisposable
 {
     private static readonly string Program = Path.Combine(
@@ -23,7 +23,7 @@ internal sealed class LedgerProgram : IDisposable
         _process = Start();
     }
 
-    /// <summary>Balances that it was told are in the ledger.</summary>
+    /// <summary>The balances that the process has reported as written to the ledger.</summary>
     public IReadOnlyList<long> Acknowledged
     {
         get
@@ -32,7 +32,7 @@ internal sealed class LedgerProgram : IDisposable
         }
     }
 
-    /// <summary>It ended by itself: its daemon was away for longer than it waits.</summary>
+    /// <summary>True if the process has exited by itself, because its daemon was unavailable for longer than its reconnect timeout.</summary>
     public bool HasEnded => _process.HasExited;
 
     public async Task FreezeAsync(TimeSpan time)
@@ -51,7 +51,7 @@ internal sealed class LedgerProgram : IDisposable
     public void Dispose()
     {
         if (!_process.HasExited) _process.Kill();
-        _process.WaitForExit();   // and until all that it wrote is read
+        _process.WaitForExit();   // This also waits until all output has been read.
         _process.Dispose();
     }
 
@@ -62,7 +62,7 @@ internal sealed class LedgerProgram : IDisposable
             StartInfo = new ProcessStartInfo("dotnet", [Program, _file]) { RedirectStandardOutput = true, RedirectStandardError = true, Environment = { [MembershipClientOptions.EndpointVariable] = $"unix://{_socket}" } },
         };
         process.OutputDataReceived += (_, line) => Keep(line.Data);
-        process.ErrorDataReceived += static (_, _) => { };   // it may end with an exception while its daemon is away
+        process.ErrorDataReceived += static (_, _) => { };   // The sample may exit with an exception while its daemon is down.
         process.Start();
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();

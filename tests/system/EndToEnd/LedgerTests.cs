@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Twenty programs on five machines write one ledger, one at a time, while programs, daemons and cables fail at random.</summary>
+/// <summary>Twenty clients on five nodes take turns writing one ledger, while clients, daemons and the network fail at random.</summary>
 public class LedgerTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const int Nodes = 5;
@@ -22,7 +22,7 @@ public class LedgerTests(ITestOutputHelper output) : ClusterTest(output)
         var file = Path.Combine(Cluster.Folder, "ledger");
         for (var number = 0; number < 20; number++) _programs.Add(new LedgerProgram(Node((number % Nodes) + 1).SocketPath, file));
         var seed = Random.Shared.Next();
-        Output.WriteLine($"faults of seed {seed}");
+        Output.WriteLine($"random seed for faults: {seed}");
         var random = new Random(seed);
 
         var longest = _programs[^1].FreezeAsync(FaultsFor / 2);
@@ -31,7 +31,7 @@ public class LedgerTests(ITestOutputHelper output) : ClusterTest(output)
         await Cluster.OneViewAsync(Limit);
         foreach (var program in _programs.Where(static program => program.HasEnded)) program.Restart();
         var before = Read(file).Count;
-        await Eventually.HoldsAsync("twenty more entries with all back", Limit, () => Read(file).Count >= before + 20);
+        await Eventually.HoldsAsync("twenty more entries after all nodes are back", Limit, () => Read(file).Count >= before + 20);
 
         List<LedgerProgram> programs = [.. _programs];
         BeforeCluster();
@@ -89,7 +89,7 @@ public class LedgerTests(ITestOutputHelper output) : ClusterTest(output)
 
     private static List<(long Token, long Balance)> Read(string file)
     {
-        var lines = Command.Run("cat", file).Split('\n')[..^1];   // which asks for no lock; behind the last one may be a part of the next
+        var lines = Command.Run("cat", file).Split('\n')[..^1];   // cat takes no file lock. The text after the last newline may be a partial entry.
         return [.. lines.Select(static line => line.Split(' ')).Select(static words => (long.Parse(words[0], CultureInfo.InvariantCulture), long.Parse(words[1], CultureInfo.InvariantCulture)))];
     }
 }

@@ -4,7 +4,7 @@ using Membership.Namespaces;
 
 namespace Membership.EndToEnd;
 
-/// <summary>One <c>mbr lock run</c> whose command prints the time again and again.</summary>
+/// <summary>An <c>mbr lock run</c> process whose command prints the current time in a loop.</summary>
 internal sealed class LockRun : IDisposable
 {
     private readonly Process _process;
@@ -22,7 +22,7 @@ internal sealed class LockRun : IDisposable
         _process.BeginOutputReadLine();
     }
 
-    /// <summary>What it printed: seconds of the machine's clock.</summary>
+    /// <summary>The timestamps printed so far, in seconds of the host's clock.</summary>
     public IReadOnlyList<double> Lines
     {
         get
@@ -31,15 +31,15 @@ internal sealed class LockRun : IDisposable
         }
     }
 
-    /// <summary>Kills <c>mbr</c>, and nothing else.</summary>
+    /// <summary>Kills only the <c>mbr</c> process, not its children.</summary>
     public void Kill() => _process.Kill();
 
-    /// <summary>Freezes <c>mbr</c>, and nothing else.</summary>
+    /// <summary>Freezes only the <c>mbr</c> process, not its children.</summary>
     public void Pause() => Command.Run("kill", "-STOP", $"{_process.Id}");
 
     public void Resume() => Command.Run("kill", "-CONT", $"{_process.Id}");
 
-    /// <summary>Kills the second process, which watches over the command.</summary>
+    /// <summary>Kills the guard process, the child of <c>mbr</c> that supervises the command.</summary>
     public void KillGuard() => Command.Run("pkill", "-KILL", "-P", $"{_process.Id}");
 
     public async Task<int> ExitAsync(TimeSpan limit)

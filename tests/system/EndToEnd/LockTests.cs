@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Locks of programs on three machines while those freeze, die and are cut off.</summary>
+/// <summary>Tests client locks on three nodes while the nodes freeze, crash and are partitioned.</summary>
 public class LockTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const int ProgramsPerNode = 2;
@@ -27,13 +27,13 @@ public class LockTests(ITestOutputHelper output) : ClusterTest(output)
         await Task.Delay(FrozenFor);
         Node(1).Daemon.Resume();
         Cluster.Network.Split([2], [1, 3]);
-        await GoesOnAsync(counter, "while a machine is cut off");
+        await GoesOnAsync(counter, "while a node is isolated");
         Cluster.Network.Heal();
         Node(3).Daemon.Kill();
         await GoesOnAsync(counter, "after a daemon was killed");
         Node(3).Start();
         await Cluster.OneViewAsync(Limit);
-        await GoesOnAsync(counter, "with all back");
+        await GoesOnAsync(counter, "after all nodes are back");
 
         await over.CancelAsync();
         await Task.WhenAll(programs);
@@ -60,7 +60,7 @@ public class LockTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Equal(75, await second.ExitAsync(Limit));
         using var fourth = Run(2);
         third.KillGuard();
-        await NextAsync(third, fourth, "the second process was killed");
+        await NextAsync(third, fourth, "the guard process was killed");
         using var last = Run(3);
         Node(2).Daemon.Pause();
         await NextAsync(fourth, last, "the daemon was frozen");
@@ -71,16 +71,16 @@ public class LockTests(ITestOutputHelper output) : ClusterTest(output)
     private static async Task NextAsync(LockRun former, LockRun next, string why)
     {
         await Eventually.HoldsAsync($"the next holder when {why}", Limit, () => next.Lines.Count > 10);
-        Assert.True(former.Lines[^1] < next.Lines[0], string.Create(CultureInfo.InvariantCulture, $"{why}: the command went on until {former.Lines[^1]:F3}, the next one began at {next.Lines[0]:F3}"));
+        Assert.True(former.Lines[^1] < next.Lines[0], string.Create(CultureInfo.InvariantCulture, $"{why}: the previous command ran until {former.Lines[^1]:F3}, the next one began at {next.Lines[0]:F3}"));
     }
 
-    /// <summary>The work is done by a process without a parent in a session of its own.</summary>
+    /// <summary>Starts <c>mbr lock run</c> on a node. The command does its work in an orphaned process in a separate session.</summary>
     private LockRun Run(int node) => new("lock", "run", "orders", "--socket", Node(node).SocketPath, "--", "sh", "-c", "setsid -f sh -c 'while :; do date +%s.%N; sleep 0.01; done'; sleep 300");
 
     private static async Task GoesOnAsync(GuardedCounter counter, string when)
     {
         var before = counter.Value;
-        await Eventually.HoldsAsync($"ten sections {when}", Limit, () => counter.Value >= before + 10, () => $"{counter.Value - before}");
+        await Eventually.HoldsAsync($"ten critical sections {when}", Limit, () => counter.Value >= before + 10, () => $"{counter.Value - before}");
     }
 
     private static async Task CountAsync(ClusterNode node, GuardedCounter counter, CancellationToken cancellationToken)
@@ -100,7 +100,7 @@ public class LockTests(ITestOutputHelper output) : ClusterTest(output)
         }
     }
 
-    /// <summary>A number that is read, and written a moment later: without a lock it would lose some. Refuses tokens older than one it has seen.</summary>
+    /// <summary>A counter with a delay between read and write, so that it loses updates without a lock. Rejects fencing tokens older than the newest one seen.</summary>
     private sealed class GuardedCounter
     {
         private readonly Lock _gate = new();
@@ -119,8 +119,8 @@ public class LockTests(ITestOutputHelper output) : ClusterTest(output)
             int seen;
             lock (_gate)
             {
-                if (_inside is { IsHeld: true } other && held.IsHeld) _faults.Add($"token {held.FencingToken} came while {other.FencingToken} was inside");
-                if (held.FencingToken < _lastToken) return;   // it was lost on the way here
+                if (_inside is { IsHeld: true } other && held.IsHeld) _faults.Add($"token {held.FencingToken} entered the critical section while token {other.FencingToken} was still in it");
+                if (held.FencingToken < _lastToken) return;   // The lock was lost before this point.
                 (_inside, _lastToken, seen) = (held, held.FencingToken, Value);
             }
 
@@ -128,7 +128,7 @@ public class LockTests(ITestOutputHelper output) : ClusterTest(output)
             lock (_gate)
             {
                 if (_inside == held) _inside = null;
-                if (!held.IsHeld || held.FencingToken < _lastToken) return;   // lost meanwhile
+                if (!held.IsHeld || held.FencingToken < _lastToken) return;   // The lock was lost during the delay.
                 Value = seen + 1;
                 Acknowledged++;
             }

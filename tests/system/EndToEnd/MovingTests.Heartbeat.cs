@@ -3,10 +3,10 @@ using Xunit;
 
 namespace Membership.EndToEnd;
 
-/// <content>heartbeat serves while its document is typed: what it leaves behind, and the way back.</content>
+/// <content>Tests the migration from a running heartbeat cluster, including the state that heartbeat leaves behind, and the rollback.</content>
 public sealed partial class MovingTests
 {
-    /// <summary>heartbeat starts some hundred shells before it serves.</summary>
+    /// <summary>The timeout for heartbeat to start its services. It is long because heartbeat first spawns several hundred shells.</summary>
     private static readonly TimeSpan OldLimit = TimeSpan.FromSeconds(60);
 
     [OldProgramFact("usr/libexec/heartbeat/heartbeat")]
@@ -23,7 +23,7 @@ public sealed partial class MovingTests
 
         foreach (var block in blocks.Where(static block => block.File is not null)) await pair.DoAsync(block);
         foreach (var machine in (string[])["clustnode1", "clustnode2"]) await pair.TypeAsync(machine, "systemctl enable --now heartbeat");
-        Task HeartbeatServesAsync() => Eventually.HoldsAsync("heartbeat serves", OldLimit, () => pair.Has("clustnode1", Address) && !pair.Has("clustnode2", Address) && RunsAlone(pair, "httpd", "clustnode1", "clustnode2"));
+        Task HeartbeatServesAsync() => Eventually.HoldsAsync("heartbeat runs the service", OldLimit, () => pair.Has("clustnode1", Address) && !pair.Has("clustnode2", Address) && RunsAlone(pair, "httpd", "clustnode1", "clustnode2"));
         await HeartbeatServesAsync();
 
         foreach (var block in blocks.Where(static block => block.File is null && block.Section != Back)) await pair.DoAsync(block);

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.EndToEnd;
 
-/// <content>Keepalived or ucarp serves while its document is typed.</content>
+/// <content>Tests the migration from a running keepalived or ucarp pair.</content>
 public sealed partial class MovingTests
 {
     private const string Back = "The way back";
@@ -26,13 +26,13 @@ public sealed partial class MovingTests
         foreach (var machine in (string[])["gate1", "gate2"]) await pair.TypeAsync(machine, "sh /etc/rc.ucarp");
     });
 
-    /// <summary>Types a document on two machines, of which the first one is preferred.</summary>
-    /// <param name="begin">Starts the old program on both, when the files of the document are there.</param>
+    /// <summary>Runs a migration guide and its rollback on two hosts. The first host is the preferred owner of the virtual IP.</summary>
+    /// <param name="begin">Starts the legacy product on both hosts, after the guide's files have been installed.</param>
     private async Task HandsOverAsync(string document, string first, string second, Func<DocumentMachines, Task> begin)
     {
         using var pair = new DocumentMachines([first, second], output.WriteLine, hasOldPrograms: true);
         var blocks = DocumentMachines.Read(document);
-        Task HasItAloneAsync() => Eventually.HoldsAsync($"{first} has the address alone", Limit, () => pair.Has(first, Address) && !pair.Has(second, Address));
+        Task HasItAloneAsync() => Eventually.HoldsAsync($"only {first} has the virtual IP", Limit, () => pair.Has(first, Address) && !pair.Has(second, Address));
 
         foreach (var block in blocks.Where(static block => block.File is not null)) await pair.DoAsync(block);
         await begin(pair);
@@ -44,7 +44,7 @@ public sealed partial class MovingTests
         {
             await pair.DoAsync(block);
 
-            // Until here the old programs had the address, and on a busy machine both take it for a moment. On a thread of its own: typing a block holds this one.
+            // Watch for two owners only once the legacy product has stopped, because on a busy host it briefly has the address on both. The watch needs its own thread, because running a block blocks this one.
             if (EndsOldProgram().IsMatch(block.Text)) twice ??= Task.Run(() => TwiceAsync(pair, first, second, typed.Token), CancellationToken.None);
         }
 
@@ -52,7 +52,7 @@ public sealed partial class MovingTests
         await HasItAloneAsync();
         var back = blocks.Where(static block => block.Section == Back).ToList();
         await pair.DoAsync(back[0]);
-        await typed.CancelAsync();   // what follows starts the old programs, which may both take the address for a moment
+        await typed.CancelAsync();   // The next blocks start the legacy product, which may briefly have the address on both hosts.
         foreach (var block in back.Skip(1)) await pair.DoAsync(block);
         await HasItAloneAsync();
 
@@ -64,8 +64,8 @@ public sealed partial class MovingTests
     private static partial Regex EndsOldProgram();
 
     /// <summary>
-    /// How often both machines were seen with the address. Each look takes a while, in which the address may move from one
-    /// machine to the other; so both had it only when the first one has it before and after the look at the other.
+    /// Counts how often both hosts had the virtual IP at once. The address may move between two queries, so an overlap counts only if
+    /// the first host has the address both before and after the query of the second.
     /// </summary>
     private static async Task<int> TwiceAsync(DocumentMachines pair, string one, string other, CancellationToken cancellationToken)
     {

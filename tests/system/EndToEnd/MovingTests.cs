@@ -5,14 +5,14 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>The documents on moving from another product, typed from their first line to their last, and what the moved pair does when machines and cables fail.</summary>
+/// <summary>Runs the guides for migrating from other products from start to finish, and tests the migrated pair under host and network failures.</summary>
 public sealed partial class MovingTests(ITestOutputHelper output)
 {
     private const string Address = "10.0.0.100";
     private const UnixFileMode Executable = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
-    /// <summary>An init script as the old tutorials have it. It keeps a record of when its service ran.</summary>
+    /// <summary>An init script in the style of the old heartbeat tutorials. It logs each start and stop of its service.</summary>
     private const string Script = """
         #!/bin/sh
         name=$(basename "$0")
@@ -25,7 +25,7 @@ public sealed partial class MovingTests(ITestOutputHelper output)
 
         """;
 
-    /// <summary>A witness on a third machine, and its place in the configuration of the two.</summary>
+    /// <summary>A script that starts a witness on a third host and distributes the certificates to both nodes.</summary>
     private const string WitnessSet = """
         mkdir -p /etc/membership; cd /etc/membership
         mbr ca init --dir . && mbr ca issue witness --node --san 10.0.0.3 --dir .
@@ -61,14 +61,14 @@ public sealed partial class MovingTests(ITestOutputHelper output)
         await ServesAsync(pair, "clustnode1", "clustnode2");   // auto_failback on
         Off(pair, "clustnode1", "httpd");
         Off(pair, "clustnode2", "httpd");
-        await pair.PowerOnAsync("clustnode2");                 // alone: it waits for initdead, then serves
+        await pair.PowerOnAsync("clustnode2");                 // A node that boots alone waits for initdead, then starts the service.
         await ServesAsync(pair, "clustnode2", "clustnode1");
         await pair.PowerOnAsync("clustnode1");
         await ServesAsync(pair, "clustnode1", "clustnode2");
         OneOwner(pair, "httpd", "clustnode1", "clustnode2");
 
         pair.Cut();
-        await Eventually.HoldsAsync("both serve", Limit, () => Runs(pair, "httpd", "clustnode1") && Runs(pair, "httpd", "clustnode2"));
+        await Eventually.HoldsAsync("both nodes run the service", Limit, () => Runs(pair, "httpd", "clustnode1") && Runs(pair, "httpd", "clustnode2"));
         Assert.Contains("may run it too", await pair.TypeAsync("clustnode1", "mbr why httpd"), StringComparison.Ordinal);
         pair.Cut(false);
         await ServesAsync(pair, "clustnode1", "clustnode2");
@@ -103,20 +103,20 @@ public sealed partial class MovingTests(ITestOutputHelper output)
         bool IsAt(Group group, string owner) => group.Services.All(service => RunsAlone(pair, service, owner, Other(owner))) && pair.Has(owner, group.Address) && !pair.Has(Other(owner), group.Address);
         bool IsHome() => groups.All(group => IsAt(group, group.Home));
         bool AllOn(string owner) => groups.All(group => IsAt(group, owner));
-        await Eventually.HoldsAsync("each at home", Limit, IsHome);
+        await Eventually.HoldsAsync("each group on its preferred node", Limit, IsHome);
 
         await pair.TypeAsync("node1", "hb_standby local");
         await Eventually.HoldsAsync("all on node2", Limit, () => AllOn("node2"));
         await pair.TypeAsync("node1", "hb_takeover local");
-        await Eventually.HoldsAsync("each at home again", Limit, IsHome);
+        await Eventually.HoldsAsync("each group back on its preferred node", Limit, IsHome);
         Off(pair, "node1", [.. groups.SelectMany(static group => group.Services)]);
-        await Eventually.HoldsAsync("all on the machine that is left", Limit, () => AllOn("node2"));
+        await Eventually.HoldsAsync("all groups on the surviving node", Limit, () => AllOn("node2"));
         await pair.PowerOnAsync("node1");
-        await Eventually.HoldsAsync("each at home after the repair", Limit, IsHome);
+        await Eventually.HoldsAsync("each group on its preferred node after the repair", Limit, IsHome);
         pair.Cut();
-        await Eventually.HoldsAsync("all on one side of the cut", Limit, () => AllOn("node1") || AllOn("node2"));
+        await Eventually.HoldsAsync("all groups in one partition", Limit, () => AllOn("node1") || AllOn("node2"));
         pair.Cut(false);
-        await Eventually.HoldsAsync("each at home after the cut", Limit, IsHome);
+        await Eventually.HoldsAsync("each group on its preferred node after the partition healed", Limit, IsHome);
 
         foreach (var service in groups.SelectMany(static group => group.Services)) OneOwner(pair, service, "node1", "node2");
 
@@ -124,13 +124,13 @@ public sealed partial class MovingTests(ITestOutputHelper output)
     }
 
     private static Task ServesAsync(DocumentMachines pair, string owner, string other) =>
-        Eventually.HoldsAsync($"{owner} serves alone", Limit, () => pair.Has(owner, Address) && !pair.Has(other, Address) && RunsAlone(pair, "httpd", owner, other));
+        Eventually.HoldsAsync($"only {owner} runs the service", Limit, () => pair.Has(owner, Address) && !pair.Has(other, Address) && RunsAlone(pair, "httpd", owner, other));
 
     private static bool RunsAlone(DocumentMachines pair, string service, string owner, string other) => Runs(pair, service, owner) && !Runs(pair, service, other);
 
     private static bool Runs(DocumentMachines pair, string service, string machine) => pair.Lines(machine, $"/run/{service}.pid").Count > 0;
 
-    /// <summary>A machine loses power; the record gets what its scripts could not write any more.</summary>
+    /// <summary>Simulates a power loss, and logs the stop of each running service, which the init script can no longer do.</summary>
     private static void Off(DocumentMachines pair, string machine, params string[] services)
     {
         var now = File.ReadAllText("/proc/uptime").Split(' ')[0];
@@ -139,17 +139,17 @@ public sealed partial class MovingTests(ITestOutputHelper output)
         foreach (var service in ran) pair.Write(machine, $"/var/lib/{service}", string.Join('\n', pair.Lines(machine, $"/var/lib/{service}").Append($"stop {now}")) + "\n");
     }
 
-    /// <summary>A service never ran on both machines.</summary>
+    /// <summary>Asserts from the start and stop logs that a service never ran on two hosts at once.</summary>
     private static void OneOwner(DocumentMachines pair, string service, params string[] machines)
     {
         var runs = machines.SelectMany(machine => pair.Lines(machine, $"/var/lib/{service}").Chunk(2).Select(run => (
             Machine: machine, From: At(run[0]), To: run.Length > 1 ? At(run[1]) : double.MaxValue))).OrderBy(static run => run.From).ToList();
-        Assert.True(runs.Count > 2, $"{service} has no record");
+        Assert.True(runs.Count > 2, $"{service} has too few logged runs");
         Assert.All(runs.Zip(runs.Skip(1)), pair => Assert.True(pair.First.To <= pair.Second.From, $"{service}: {pair.First} and {pair.Second}"));
 
         static double At(string line) => double.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture);
     }
 
-    /// <summary>A line of haresources.</summary>
+    /// <summary>A resource group, which is one line of heartbeat's haresources file.</summary>
     private sealed record Group(string Home, string Address, params string[] Services);
 }

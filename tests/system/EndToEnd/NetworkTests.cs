@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Membership.EndToEnd;
 
-/// <summary>The wires of these tests do what the tests say they do. No daemon runs here.</summary>
+/// <summary>Tests the virtual network and its fault injection, on which the other tests rely. No daemon runs here.</summary>
 public class NetworkTests
 {
     private const int Port = 5999;
@@ -151,7 +151,7 @@ public class NetworkTests
         return socket;
     }
 
-    /// <summary>Fires <see cref="Shots"/> datagrams of 64 zeros and returns what arrived before it was quiet.</summary>
+    /// <summary>Sends <see cref="Shots"/> datagrams of 64 zero bytes, and returns those that arrive until the receiver has been idle for <see cref="Quiet"/>.</summary>
     private static async Task<IReadOnlyList<byte[]>> ArrivalsAsync(VirtualNetwork network, int from = 1, int to = 2)
     {
         using var receiver = Listen(network, to);

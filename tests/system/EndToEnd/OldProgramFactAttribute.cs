@@ -3,18 +3,18 @@ using Xunit;
 
 namespace Membership.EndToEnd;
 
-/// <summary>A test in which a program from which operators come serves first; without it the test is skipped and says so.</summary>
+/// <summary>Marks a migration test that needs a legacy product such as heartbeat. If the product is missing, the test is skipped with a reason.</summary>
 public sealed class OldProgramFactAttribute : FactAttribute
 {
-    /// <summary>Decides at discovery.</summary>
-    /// <param name="program">Its path without the first slash.</param>
+    /// <summary>Decides during test discovery whether to skip the test.</summary>
+    /// <param name="program">The path of the product's executable, without the leading slash.</param>
     public OldProgramFactAttribute(string program)
     {
         if (Requirements.Missing([]) is { } reason) Skip = reason;
-        else if (!File.Exists(Path.Combine(DocumentMachines.OldPrograms, program))) Skip = $"{program} is not in .build/old; as root ./test.sh fetches it from Debian's packages.";
+        else if (!File.Exists(Path.Combine(DocumentMachines.OldPrograms, program))) Skip = $"{program} is not in .build/old. Run ./test.sh as root to fetch it from Debian's packages.";
         Timeout = TestLimitMilliseconds;
     }
 
-    /// <summary>A test that hangs fails instead; none takes half a minute on a machine that has nothing else to do.</summary>
+    /// <summary>The timeout that turns a hang into a failure. On an idle host, each of these tests takes less than 30 s.</summary>
     private const int TestLimitMilliseconds = 300_000;
 }

@@ -5,16 +5,16 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Cables are pulled and plugged in again.</summary>
+/// <summary>Tests membership under link failures and network partitions, and after they heal.</summary>
 public class PartitionTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private static readonly TimeSpan DetectionLimit = TimeSpan.FromMilliseconds(2700);
     private static readonly TimeSpan HealLimit = TimeSpan.FromSeconds(5);
 
-    /// <summary>After a lasting one-way cut, views are settled within this time ...</summary>
+    /// <summary>The time within which the views must stabilize after a persistent one-way partition begins.</summary>
     private static readonly TimeSpan SettleLimit = TimeSpan.FromSeconds(6);
 
-    /// <summary>... and none follows for as long as anyone looks; here, this long.</summary>
+    /// <summary>How long the test then watches to confirm that no further view change occurs.</summary>
     private static readonly TimeSpan SettledLook = TimeSpan.FromSeconds(8);
 
     [RootFact]
@@ -97,10 +97,10 @@ public class PartitionTests(ITestOutputHelper output) : ClusterTest(output)
         await Cluster.OneViewAsync(HealLimit);
     }
 
-    /// <summary>1 does not talk with 2: of the cliques 1,3 and 2,3, equal in votes and size, the rule takes the lower id list.</summary>
+    /// <summary>Asserts that the views stabilize while nodes 1 and 2 cannot communicate. The cliques {1,3} and {2,3} tie in votes and size, so the lower id list wins.</summary>
     private async Task SettlesAsync()
     {
-        var settled = Task.Delay(SettleLimit);   // the right view may be formed once more while the two sides notice the cut one after the other
+        var settled = Task.Delay(SettleLimit);   // The expected view may form again, because the nodes detect the partition at different times.
         await Cluster.OneViewAsync(SettleLimit, NodesOf(1, 3));
         await Cluster.OneViewAsync(SettleLimit, Node(2));
         await settled;

@@ -5,7 +5,7 @@ using Membership.V1;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Every verdict of one node about quorum, with the time of the machine's one monotonic clock, across restarts of its daemon.</summary>
+/// <summary>Records every quorum state that one node reports, across daemon restarts, with timestamps from the host's monotonic clock.</summary>
 internal sealed class QuorumRecorder : IAsyncDisposable
 {
     private static readonly TimeSpan Retry = TimeSpan.FromMilliseconds(20);
@@ -20,10 +20,10 @@ internal sealed class QuorumRecorder : IAsyncDisposable
         _reading = ReadAsync();
     }
 
-    /// <summary>Whose verdicts.</summary>
+    /// <summary>The recorded node.</summary>
     public ClusterNode Node { get; }
 
-    /// <summary>All so far. An entry holds until the next one.</summary>
+    /// <summary>All entries so far. Each entry is valid until the next one.</summary>
     public IReadOnlyList<Entry> Entries
     {
         get
@@ -32,7 +32,7 @@ internal sealed class QuorumRecorder : IAsyncDisposable
         }
     }
 
-    /// <summary>The verdict in force; null while the daemon does not answer.</summary>
+    /// <summary>The current quorum state, or null while the daemon does not respond.</summary>
     public V1.Quorum? Current => Entries is [.., var last] ? last.Verdict : null;
 
     public async ValueTask DisposeAsync()
@@ -56,7 +56,7 @@ internal sealed class QuorumRecorder : IAsyncDisposable
             }
             catch (Exception e) when (e is RpcException or OperationCanceledException)
             {
-                // The daemon does not run, or not yet.
+                // The daemon is down or still starting. Retry below.
             }
 
             Add(Stopwatch.GetTimestamp(), null);
@@ -80,14 +80,14 @@ internal sealed class QuorumRecorder : IAsyncDisposable
         }
     }
 
-    /// <summary>A verdict; null: the daemon is gone.</summary>
+    /// <summary>A quorum state and the time at which it began. A null state means that the daemon was unreachable.</summary>
     internal sealed record Entry(long Time, V1.Quorum? Verdict);
 }
 
-/// <summary>What must hold of all recorded verdicts together.</summary>
+/// <summary>Assertions on the recorded quorum states of all nodes.</summary>
 internal static class QuorumAssert
 {
-    /// <summary>At no instant were two sides quorate whose views have no member in common (invariant I29); a member of a restarted daemon is another one.</summary>
+    /// <summary>Asserts that two disjoint views never had quorum at the same time (invariant I29). A restarted daemon counts as a different member.</summary>
     public static void NeverTwoSides(params IReadOnlyList<QuorumRecorder> recorders)
     {
         var spans = recorders.SelectMany(Spans).OrderBy(span => span.From).ToArray();
@@ -96,12 +96,13 @@ internal static class QuorumAssert
             for (var j = i + 1; j < spans.Length && spans[j].From < spans[i].To; j++)
             {
                 if (spans[i].Members.Overlaps(spans[j].Members)) continue;
-                throw new Xunit.Sdk.XunitException($"two sides were quorate for {(Math.Min(spans[i].To, spans[j].To) - spans[j].From) / 1e6:0.0} ms: {spans[i]} and {spans[j]}");
+                throw new Xunit.Sdk.XunitException($"two partitions were quorate for {(Math.Min(spans[i].To, spans[j].To) - spans[j].From) / 1e6:0.0} ms: {spans[i]} and {spans[j]}");
             }
         }
     }
 
-    /// <summary>The longest time a node called itself quorate in a view when another, that had left it, was quorate in another view, in milliseconds. Verdicts alone may overlap; the times in which a side may act do not (I31, <see cref="ExclusiveTests"/>).</summary>
+    /// <summary>Returns the longest time, in milliseconds, for which two nodes reported quorum in different views.</summary>
+    /// <remarks>Quorum states may overlap until a node detects that the others have left its view. Exclusive periods must not overlap (I31, <see cref="ExclusiveTests"/>).</remarks>
     public static double LongestOverlapMs(params IReadOnlyList<QuorumRecorder> recorders)
     {
         var longest = 0L;

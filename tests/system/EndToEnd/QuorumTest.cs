@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>A test about who is quorate: records every verdict of every node, and asks <c>mbr</c> as an operator would.</summary>
+/// <summary>The base class for quorum tests. It records the quorum states of all nodes and queries <c>mbr</c> as an operator would.</summary>
 public abstract class QuorumTest(ITestOutputHelper output) : ClusterTest(output)
 {
     /// <summary>Exit codes of <c>mbr quorum status</c>.</summary>
@@ -15,23 +15,23 @@ public abstract class QuorumTest(ITestOutputHelper output) : ClusterTest(output)
     /// <inheritdoc cref="Quorate"/>
     protected const int NotQuorate = 2;
 
-    /// <summary>Views settle and verdicts follow within this time, also on a busy machine.</summary>
+    /// <summary>The time within which views and quorum states stabilize, even on a busy host.</summary>
     protected static readonly TimeSpan SettleLimit = TimeSpan.FromSeconds(12);
 
     private protected List<QuorumRecorder> Recorders { get; } = [];
 
-    /// <summary>Records from now on.</summary>
+    /// <summary>Starts recording the quorum states of all nodes.</summary>
     protected void Record() => Recorders.AddRange(Cluster.Nodes.Select(node => new QuorumRecorder(node)));
 
-    /// <summary>Ends the recording and judges it.</summary>
+    /// <summary>Stops recording and asserts that two disjoint partitions never had quorum at the same time.</summary>
     protected async Task NeverTwoSidesAsync()
     {
         foreach (var recorder in Recorders) await recorder.DisposeAsync();
-        Output.WriteLine($"longest time in which a side that had not noticed yet called itself quorate beside the other: {QuorumAssert.LongestOverlapMs(Recorders):0.0} ms");
+        Output.WriteLine($"longest time for which a partition that had not yet detected the split reported quorum alongside another: {QuorumAssert.LongestOverlapMs(Recorders):0.0} ms");
         QuorumAssert.NeverTwoSides(Recorders);
     }
 
-    /// <summary>These nodes are quorate in one view, those are not.</summary>
+    /// <summary>Waits until the nodes in <paramref name="quorate"/> share a quorate view and the nodes in <paramref name="stopped"/> have no quorum.</summary>
     protected Task SettledAsync(int[] quorate, int[] stopped) => SettledAsync(quorate, stopped, SettleLimit);
 
     /// <inheritdoc cref="SettledAsync(int[], int[])"/>
@@ -41,13 +41,13 @@ public abstract class QuorumTest(ITestOutputHelper output) : ClusterTest(output)
             && (quorate.Contains(recorder.Node.Id)
                 ? verdict.Quorate && verdict.View.Members.Select(member => (int)member.Node).SequenceEqual(quorate)
                 : !verdict.Quorate && stopped.Contains(recorder.Node.Id) && !verdict.View.Members.Any(member => quorate.Contains((int)member.Node)))),
-        () => string.Join("; ", Recorders.Select(recorder => $"{recorder.Node.Name}: {recorder.Current?.Quorate.ToString() ?? "gone"} {recorder.Current?.Reason}")));
+        () => string.Join("; ", Recorders.Select(recorder => $"{recorder.Node.Name}: {recorder.Current?.Quorate.ToString() ?? "unreachable"} {recorder.Current?.Reason}")));
 
-    /// <summary>All of so many nodes are quorate; before anything is recorded.</summary>
+    /// <summary>Waits until all nodes have quorum. Queries the daemons directly, so it can be used before recording starts.</summary>
     protected Task SettledBeforeAsync(int nodes) => Eventually.HoldsAsync($"{nodes} quorate nodes", SettleLimit, async () =>
         (await Task.WhenAll(Cluster.Nodes.Select(async node => (await node.Api.Quorum.GetQuorumAsync(new GetQuorumRequest())).Quorum))).All(verdict => verdict.Quorate));
 
-    /// <summary><c>mbr quorum status</c> at a node: its exit code, and who its sentence says is missing.</summary>
+    /// <summary>Runs <c>mbr quorum status</c> on a node, and asserts its exit code and the nodes that it reports as missing.</summary>
     protected void Says(int node, int code, string[] missing)
     {
         var told = Command.Execute(DaemonProgram.Cli, "quorum", "status", "--json", "--socket", Node(node).SocketPath);
@@ -56,7 +56,7 @@ public abstract class QuorumTest(ITestOutputHelper output) : ClusterTest(output)
         Assert.Equal(code, told.Code);
         var reason = JsonDocument.Parse(told.Output).RootElement.GetProperty("reason").GetString();
         Assert.NotNull(reason);
-        var said = reason.Split(';').First(clause => clause.EndsWith("missing", StringComparison.Ordinal)); // who decides a tie may be missing too, in a later clause
+        var said = reason.Split(';').First(clause => clause.EndsWith("missing", StringComparison.Ordinal)); // A later clause may report the tie-breaker node as missing too.
         Assert.All(missing, name => Assert.Contains(name, said, StringComparison.Ordinal));
         Assert.All(Cluster.Nodes.Where(other => !missing.Contains(other.Name)), other => Assert.DoesNotContain(other.Name, said, StringComparison.Ordinal));
     }

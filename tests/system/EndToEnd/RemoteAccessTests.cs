@@ -16,7 +16,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Who may do what, with real users, real certificates and real cables; and the commands of docs/operating/security.md as they stand there.</summary>
+/// <summary>Tests access control with real users, certificates and network failures, and runs the commands in docs/operating/security.md as written.</summary>
 public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const string Nobody = "65534";
@@ -40,7 +40,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         Assert.Contains("\"role\":\"read\"", named.Output, StringComparison.Ordinal);
         Assert.Contains("\"role\":\"operate\"", grouped.Output, StringComparison.Ordinal);
         Assert.Equal(Denied, unnamed.Code);
-        Assert.Contains("needs the role read; you are uid:4711", unnamed.Error, StringComparison.Ordinal);
+        Assert.Contains("requires the role read; you are uid:4711", unnamed.Error, StringComparison.Ordinal);
         Assert.Contains("audit: uid:4711", Node(1).Daemon.Log, StringComparison.Ordinal);
     }
 
@@ -79,12 +79,12 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         {
             await Eventually.HoldsAsync("the client is connected", Patience, () => Established() == 1);
             var idleFrom = Stopwatch.GetTimestamp();
-            await Eventually.HoldsAsync("eight idle seconds have passed", Patience, () => Established() == 1 ? Stopwatch.GetElapsedTime(idleFrom) >= TimeSpan.FromSeconds(8) : throw new InvalidOperationException("an idle connection was cut"));
+            await Eventually.HoldsAsync("eight idle seconds have passed", Patience, () => Established() == 1 ? Stopwatch.GetElapsedTime(idleFrom) >= TimeSpan.FromSeconds(8) : throw new InvalidOperationException("an idle connection was closed"));
 
             Cluster.Network.SetCables(VirtualNetwork.StrangerFirst, plugged: false);
             var took = await Eventually.HoldsAsync("the connection is gone", Patience, () => Established() == 0);
 
-            Assert.InRange(took.TotalSeconds, 1, 7);   // five, and what polling and a probe's pace add
+            Assert.InRange(took.TotalSeconds, 1, 7);   // Five seconds, plus the polling and probe intervals.
         }
         finally
         {
@@ -126,11 +126,11 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         }
         var said = Run(shell.ToString());
 
-        Assert.Equal(6, Regex.Count(said, "^cert:alice has the role read: api.roles.read\\[0\\] names cert:alice$", RegexOptions.Multiline));
-        Assert.Contains("yes: membership.v1.QuorumService/GetQuorum needs the role read", said, StringComparison.Ordinal);
+        Assert.Equal(6, Regex.Count(said, "^cert:alice has the role read: api.roles.read\\[0\\] lists cert:alice$", RegexOptions.Multiline));
+        Assert.Contains("yes: membership.v1.QuorumService/GetQuorum requires the role read", said, StringComparison.Ordinal);
         await Eventually.HoldsAsync("alice has lost her role", Patience, () =>
             Execute("mbr auth whoami --socket https://10.98.0.1:7801 --tls-ca pki2/ca.pem --tls-cert pki2/alice.pem --tls-key pki2/alice.key").Code == Denied);
-        await Eventually.HoldsAsync("the old authority's certificate is refused", Patience, () =>
+        await Eventually.HoldsAsync("the certificate from the old CA is rejected", Patience, () =>
             Execute("mbr auth whoami --socket https://10.98.0.1:7801 --tls-ca pki2/ca.pem --tls-cert pki/alice.pem --tls-key pki/alice.key").Error.StartsWith("MB1213", StringComparison.Ordinal));
         Assert.Contains("systemctl reload membershipd", all.ToString(), StringComparison.Ordinal);
     }
@@ -151,19 +151,19 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
 
         Assert.Equal(Denied, denied.Code);
         Assert.Contains("\"code\":\"MB1301\"", denied.Error, StringComparison.Ordinal);
-        Assert.Contains("AdminService/Leave needs the role operate; you are cert:reader with the role read", denied.Error, StringComparison.Ordinal);
+        Assert.Contains("AdminService/Leave requires the role operate; you are cert:reader with the role read", denied.Error, StringComparison.Ordinal);
         Assert.Equal(64, other.Code);
-        Assert.Contains("is that of n2, not of n3", other.Error, StringComparison.Ordinal);
+        Assert.Contains("belongs to n2, not to n3", other.Error, StringComparison.Ordinal);
         Assert.True(stopped.Code == 0, stopped.Error);
         Assert.Contains("\"stopped\":true", stopped.Output, StringComparison.Ordinal);
         Assert.Equal(0, await Node(2).Daemon.ExitAsync(Patience));
         var view = await Cluster.OneViewAsync(Patience, NodesOf(1, 3));
         Assert.Equal([1U, 3U], view.Members.Select(member => member.Node));
         Assert.Contains("audit: cert:operator (operate) called membership.v1.AdminService/Leave", Node(2).Daemon.Log, StringComparison.Ordinal);
-        Assert.Contains("audit: cert:reader (read) was refused membership.v1.AdminService/Leave", Node(2).Daemon.Log, StringComparison.Ordinal);
+        Assert.Contains("audit: cert:reader (read) was denied membership.v1.AdminService/Leave", Node(2).Daemon.Log, StringComparison.Ordinal);
     }
 
-    // A group of a member of another machine and a local one; the cut may come while the stream is idle or full.
+    // Joins a local and a remote client to a group, then cuts the remote client's network while its stream is idle or busy.
     private async Task MemberIsCutOffAsync(bool isBusy, Action cut)
     {
         Prepare(new ClusterPlan { Nodes = 1, Strangers = 1, MoreConfiguration = "api: { tcp: \"10.98.0.0/24:7801\", roles: { app: [\"cert:client\"] } }\n" });
@@ -176,7 +176,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         using var leaving = await JoinAsync(remote);
         while ((await NextAsync(staying)).Membership?.Members.Count != 2)
         {
-            // until both are in
+            // Wait until both clients have joined.
         }
         using var stop = new CancellationTokenSource();
         var reading = ReadAsync(leaving);
@@ -192,7 +192,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
 
         Output.WriteLine($"out of the group after {took.TotalSeconds:0.00} s");
         Assert.Equal(GroupReason.ProcessDown, change.Reason);
-        Assert.InRange(took.TotalSeconds, 1, 7);   // five, and what polling and a probe's pace add
+        Assert.InRange(took.TotalSeconds, 1, 7);   // Five seconds, plus the polling and probe intervals.
         leaving.Dispose();
         await reading;
     }
@@ -200,7 +200,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     private static async Task<AsyncDuplexStreamingCall<GroupRequest, GroupResponse>> JoinAsync(GrpcChannel channel)
     {
         var call = new GroupService.GroupServiceClient(channel).Session();
-        await call.RequestStream.WriteAsync(new GroupRequest { Open = new OpenSession { Name = "test", WindowBytes = uint.MaxValue } });   // the stream's own flow control is enough
+        await call.RequestStream.WriteAsync(new GroupRequest { Open = new OpenSession { Name = "test", WindowBytes = uint.MaxValue } });   // The gRPC stream's flow control is sufficient.
         await call.RequestStream.WriteAsync(new GroupRequest { Join = new JoinGroup { Handle = 1, Group = "g" } });
         return call;
     }
@@ -220,12 +220,12 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         {
             while (await session.ResponseStream.MoveNext(CancellationToken.None))
             {
-                // what comes is of no interest
+                // Discard the events.
             }
         }
         catch (RpcException)
         {
-            // it was cut off, which is what the test is about
+            // The connection was lost, as the test intends.
         }
     }
 
@@ -239,7 +239,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         }
     }
 
-    // From the other machine: the socket lives in its namespace.
+    // Connects from the external host, by opening the socket in that host's namespace.
     private GrpcChannel StrangerChannel(string who)
     {
         var tls = Path.Combine(Cluster.Folder, "tls");
@@ -258,7 +258,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         return GrpcChannel.ForAddress("https://10.98.0.1:7801", new GrpcChannelOptions { HttpHandler = handler, DisposeHttpClient = true });
     }
 
-    // Typed on node 1: what happens is seen by the own daemon, over mutual TLS as well.
+    // Builds an "mbr node stop" command to run on node 1. It observes the result through the local daemon, also over mutual TLS.
     private static string Stop(string name, int at, string who) =>
         $"mbr node stop {name} --json --at https://10.98.0.{at}:7801 --socket https://10.98.0.1:7801 --tls-ca tls/ca.pem --tls-cert tls/{who}.pem --tls-key tls/{who}.key";
 
@@ -269,7 +269,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         return code == 0 ? said : throw new InvalidOperationException($"exit code {code}:\n{script}\n{said}\n{error}");
     }
 
-    // The manual's paths and address, as they are in this test's cluster; everything else is run as it stands.
+    // Runs a script on node 1. Only the manual's paths and address are replaced with those of the test cluster.
     private (int Code, string Output, string Error) Execute(string script)
     {
         var here = script.Replace("/etc/membership", Cluster.Folder, StringComparison.Ordinal).Replace("10.0.0.1", "10.98.0.1", StringComparison.Ordinal);
@@ -293,7 +293,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     private (int Code, string Output, string Error) WhoAmI(string user, string group, string groups = "--clear-groups") =>
         Command.Execute("setpriv", $"--reuid={user}", $"--regid={group}", groups, Path.Combine(Cluster.Folder, "mbr", "mbr"), "auth", "whoami", "--json", "--socket", Node(1).SocketPath);
 
-    // Users without rights reach the socket, and the program too wherever the repository is.
+    // Lets unprivileged users reach the socket, and gives them a copy of mbr, because they may have no access to the repository.
     private static void Open(string folder)
     {
         Command.Run("cp", "-r", Path.GetDirectoryName(DaemonProgram.Cli)!, Path.Combine(folder, "mbr"));

@@ -3,17 +3,17 @@ using Xunit;
 
 namespace Membership.EndToEnd;
 
-/// <summary>A test that needs root and the network tools; where they are missing it is skipped and says so.</summary>
+/// <summary>Marks a test that needs root and the network tools. If they are missing, the test is skipped with a reason.</summary>
 public sealed class RootFactAttribute : FactAttribute
 {
-    /// <summary>Decides at discovery.</summary>
-    /// <param name="moreTools">Further programs the test calls, separated by blanks.</param>
+    /// <summary>Decides during test discovery whether to skip the test.</summary>
+    /// <param name="moreTools">Additional programs that the test needs, separated by spaces.</param>
     public RootFactAttribute(string moreTools = "")
     {
         if (Requirements.Missing(moreTools.Split(' ', StringSplitOptions.RemoveEmptyEntries)) is { } reason) Skip = reason;
         Timeout = TestLimitMilliseconds;
     }
 
-    /// <summary>A test that hangs fails instead; no test here takes half as long.</summary>
+    /// <summary>The default timeout, which turns a hang into a failure. The tests that use it take less than half as long.</summary>
     private const int TestLimitMilliseconds = 120_000;
 }

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Nothing on the wire can be read without the key.</summary>
+/// <summary>Tests that cluster traffic reveals no names, payloads or keys to an observer without the cluster key.</summary>
 public class SecrecyTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const string ClusterMarker = "planted-cluster-name";
@@ -33,12 +33,12 @@ public class SecrecyTests(ITestOutputHelper output) : ClusterTest(output)
         var wire = await capture.StopAsync();
 
         Assert.True(PacketCapture.Datagrams(wire).Count > 100);
-        Assert.False(Contains(wire, Encoding.ASCII.GetBytes(ClusterMarker)), "the cluster's name");
-        Assert.False(Contains(wire, Encoding.ASCII.GetBytes(NodeMarker)), "a node's name");
-        Assert.False(Contains(wire, Encoding.ASCII.GetBytes(PayloadMarker)), "a payload");
-        Assert.False(Contains(wire, plan.Secret), "the key");
-        Assert.False(Contains(wire, Encoding.ASCII.GetBytes(Convert.ToBase64String(plan.Secret)[..40])), "the key as base64");
-        Assert.False(Contains(wire, plan.Secret.AsSpan(0, 16)), "half of the key");
+        Assert.False(Contains(wire, Encoding.ASCII.GetBytes(ClusterMarker)), "the capture contains the cluster name");
+        Assert.False(Contains(wire, Encoding.ASCII.GetBytes(NodeMarker)), "the capture contains a node name");
+        Assert.False(Contains(wire, Encoding.ASCII.GetBytes(PayloadMarker)), "the capture contains a payload");
+        Assert.False(Contains(wire, plan.Secret), "the capture contains the key");
+        Assert.False(Contains(wire, Encoding.ASCII.GetBytes(Convert.ToBase64String(plan.Secret)[..40])), "the capture contains the key in base64");
+        Assert.False(Contains(wire, plan.Secret.AsSpan(0, 16)), "the capture contains half of the key");
     }
 
     private static bool Contains(ReadOnlySpan<byte> wire, ReadOnlySpan<byte> marker) => wire.IndexOf(marker) >= 0;

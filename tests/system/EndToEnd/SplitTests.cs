@@ -5,10 +5,10 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Clusters that fall apart: at most one side may act, each side knows which it is, and says who is missing.</summary>
+/// <summary>Tests quorum under network partitions. At most one partition may have quorum, and each must report its state and the missing nodes.</summary>
 public class SplitTests(ITestOutputHelper output) : QuorumTest(output)
 {
-    /// <summary>Five runtimes start at once; a busy machine takes long for that.</summary>
+    /// <summary>The timeout for starting five daemons at once, which is slow on a busy host.</summary>
     private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(45);
 
     private static readonly TimeSpan CutStep = TimeSpan.FromMilliseconds(100);
@@ -16,7 +16,7 @@ public class SplitTests(ITestOutputHelper output) : QuorumTest(output)
     /// <summary>Detects a hang. The system tests start five daemons up to twelve times in one test.</summary>
     private const int CutsLimitMilliseconds = 600_000;
 
-    /// <summary>Every tenth moment is looked at, all of them in the system tests; the suite start-split has all moments each time, in virtual time.</summary>
+    /// <summary>The step between tested partition times: 1 in the system tests, otherwise 10. The simulator suite start-split always covers all of them, in virtual time.</summary>
     private static readonly int CutEvery = Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_DEPTH") == "system" ? 1 : 10;
 
     [RootFact]
@@ -114,7 +114,7 @@ public class SplitTests(ITestOutputHelper output) : QuorumTest(output)
 
         var told = await Assert.ThrowsAsync<Xunit.Sdk.XunitException>(NeverTwoSidesAsync);
 
-        Assert.Matches("^two sides were quorate for [0-9.]+ ms: node (?<one>[12]) in \\S+ of \\k<one>/\\S+ \\(.+\\) from [0-9]+ and node (?!\\k<one>)(?<other>[12]) in \\S+ of \\k<other>/\\S+ \\(.+\\) from [0-9]+$", told.Message);
+        Assert.Matches("^two partitions were quorate for [0-9.]+ ms: node (?<one>[12]) in \\S+ of \\k<one>/\\S+ \\(.+\\) from [0-9]+ and node (?!\\k<one>)(?<other>[12]) in \\S+ of \\k<other>/\\S+ \\(.+\\) from [0-9]+$", told.Message);
     }
 
     [RootFact(Timeout = CutsLimitMilliseconds)]
@@ -129,8 +129,8 @@ public class SplitTests(ITestOutputHelper output) : QuorumTest(output)
     public Task A_cut_in_the_third_second_of_a_start_never_makes_two_sides() => CutsDuringStartAsync(20, 31);
 
     /// <summary>
-    /// Five daemons of a cluster that was quorate once start again; at multiples of 100 ms the network is cut 3|2; the three must find quorum,
-    /// the two must not, and never two sides. (In a first start nobody is quorate before all have met.)
+    /// Restarts all five daemons of a previously quorate cluster, and partitions them 3|2 at a multiple of 100 ms after the start. Only the three
+    /// nodes may gain quorum, and there must be no split brain. (At the very first start, no node has quorum until all nodes have met.)
     /// </summary>
     private async Task CutsDuringStartAsync(int first, int end)
     {
@@ -145,7 +145,7 @@ public class SplitTests(ITestOutputHelper output) : QuorumTest(output)
             var rest = (CutStep * cut) - Stopwatch.GetElapsedTime(started);
             if (rest > TimeSpan.Zero) await Task.Delay(rest);
             Cluster.Network.Split([1, 2, 3], [4, 5]);
-            Output.WriteLine($"cut {cut * 100} ms after the start took effect within {Stopwatch.GetElapsedTime(started).TotalMilliseconds:0} ms of it");
+            Output.WriteLine($"the partition scheduled for {cut * 100} ms after the start took effect after at most {Stopwatch.GetElapsedTime(started).TotalMilliseconds:0} ms");
             await SettledAsync(quorate: [1, 2, 3], stopped: [4, 5], StartLimit);
 
             await KillAllAsync();
@@ -159,6 +159,6 @@ public class SplitTests(ITestOutputHelper output) : QuorumTest(output)
     {
         foreach (var node in Cluster.Nodes) node.Daemon.Kill();
         foreach (var node in Cluster.Nodes) await node.Daemon.ExitAsync(SettleLimit);
-        await Eventually.HoldsAsync("no verdict of a dead daemon", SettleLimit, () => Recorders.All(recorder => recorder.Current is null));
+        await Eventually.HoldsAsync("all killed daemons are recorded as unreachable", SettleLimit, () => Recorders.All(recorder => recorder.Current is null));
     }
 }

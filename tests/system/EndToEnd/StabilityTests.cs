@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>What the lan profile must survive without a view change. The minute-long versions are in bench/detect.</summary>
+/// <summary>Tests the faults that the lan timing profile must tolerate without a view change. bench/detect has minute-long versions.</summary>
 public class StabilityTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private static readonly TimeSpan Look = TimeSpan.FromSeconds(Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_DEPTH") == "system" ? 10 : 6);

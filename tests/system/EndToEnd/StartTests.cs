@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>A daemon that cannot run as asked says why, what to do, and ends with the code for it.</summary>
+/// <summary>Tests that a daemon that cannot run reports the cause and the remedy, and exits with the matching code.</summary>
 public class StartTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const int Usage = 64;
@@ -109,7 +109,7 @@ public class StartTests(ITestOutputHelper output) : ClusterTest(output)
         await StartAsync(new ClusterPlan { StateDirectorySize = "64k" });
         Fill();
 
-        // Every start goes on in a new block of ring sequences: the next ring is beyond what node 1 has reserved.
+        // Every restart moves on to a new block of ring sequence numbers. The next ring is beyond node 1's reservation, so node 1 must write to disk.
         Node(3).Daemon.Terminate();
         await Node(3).Daemon.ExitAsync(ExitLimit);
         Node(3).Start();
@@ -125,7 +125,7 @@ public class StartTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Equal(0, await Node(1).Daemon.ExitAsync(ExitLimit));
     }
 
-    /// <summary>The two files of docs/operating/state-directory.md, the one written last first.</summary>
+    /// <summary>Returns the two generations of the ring state file, newest first. See docs/operating/state-directory.md.</summary>
     private FileInfo[] Generations()
     {
         FileInfo[] files = [.. new DirectoryInfo(Node(1).StateDirectory).GetFiles("ring.*").OrderByDescending(file => file.LastWriteTimeUtc)];
@@ -151,7 +151,7 @@ public class StartTests(ITestOutputHelper output) : ClusterTest(output)
         }
         catch (IOException)
         {
-            // The file system is full, which is what this wants.
+            // The file system is now full, as intended.
         }
     }
 }

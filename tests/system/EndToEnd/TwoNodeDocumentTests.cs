@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>docs/operating/two-node.md, done as written: its files, its commands, in their order, each on its machine.</summary>
+/// <summary>Runs docs/operating/two-node.md as written: installs its files and runs its commands in order, each on the host that it names.</summary>
 public sealed partial class TwoNodeDocumentTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const string Authority = "authority";
@@ -36,10 +36,10 @@ public sealed partial class TwoNodeDocumentTests(ITestOutputHelper output) : Clu
             }
         }
 
-        Assert.Equal(11, run); // a block whose fence says nothing is not run
+        Assert.Equal(11, run); // A code block without annotations would not be run.
         Assert.Equal(run, Fence().Matches(document).Sum(block => Value(block.Groups["info"].Value.Split(' '), "on").Split(',').Length));
         Assert.DoesNotContain(document.Split('\n'), line => line is "```sh" or "```yaml" or "```bash");
-        Assert.All(["n1", "n2"], (string node) => Assert.Contains("heuristics: all commands succeed", _services[node].Log, StringComparison.Ordinal));
+        Assert.All(["n1", "n2"], (string node) => Assert.Contains("heuristics: all commands succeeded", _services[node].Log, StringComparison.Ordinal));
         Assert.All(_services, service => Assert.True(service.Value.IsRunning, $"{service.Key}: {service.Value.Log}"));
     }
 
@@ -84,7 +84,7 @@ public sealed partial class TwoNodeDocumentTests(ITestOutputHelper output) : Clu
             : Command.Execute("env", CommandLimit, path, root, "sh", "-euc", inFolder);
     }
 
-    /// <summary>The document's addresses and places as they are on a machine of this test.</summary>
+    /// <summary>Replaces the manual's addresses and paths with those of a host in this test.</summary>
     private string For(string machine, string text) => text
         .Replace("10.0.0.", "10.98.0.", StringComparison.Ordinal)
         .Replace("/eth0/", "/l0/", StringComparison.Ordinal)
@@ -103,7 +103,7 @@ public sealed partial class TwoNodeDocumentTests(ITestOutputHelper output) : Clu
     };
 
     private static string Value(string[] info, string key) =>
-        info.FirstOrDefault(word => word.StartsWith($"{key}=", StringComparison.Ordinal))?[(key.Length + 1)..] ?? throw new InvalidDataException($"a fence without {key}=: {string.Join(' ', info)}");
+        info.FirstOrDefault(word => word.StartsWith($"{key}=", StringComparison.Ordinal))?[(key.Length + 1)..] ?? throw new InvalidDataException($"a code block has no {key}= annotation: {string.Join(' ', info)}");
 
     [GeneratedRegex(@"^```(?<info>(?:sh|yaml) [^\n]+)\n(?<text>.*?)^```$", RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex Fence();

@@ -8,7 +8,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>What must never run twice, on machines without a power device, each with a watchdog that this test plays: <c>tests/support/WatchedKeeper</c> takes a file for one.</summary>
+/// <summary>Tests exclusive resources on hosts that use watchdog self-fencing and have no fence device. The test simulates each watchdog through a file (<c>tests/support/WatchedKeeper</c>).</summary>
 public sealed class WatchdogTests(ITestOutputHelper output)
 {
     private const string Tools = "perl nsenter unshare setsid systemctl";
@@ -33,17 +33,17 @@ public sealed class WatchdogTests(ITestOutputHelper output)
 
         var cut = DateTime.UtcNow;
         await CutAsync(cluster, lost);
-        await Eventually.HoldsAsync($"the watchdog of {lost} run out", FencedCluster.Limit, async () =>
+        await Eventually.HoldsAsync($"the watchdog of {lost} expires", FencedCluster.Limit, async () =>
         {
             await Task.Delay(Pace);
             return SinceFed(cluster, lost) > Time;
         });
         Assert.Equal(runs, cluster.CountOf("disk"));
         await cluster.Machines.PowerOffAsync(lost);
-        output.WriteLine($"{lost} was reset {(DateTime.UtcNow - cut).TotalSeconds:0.0} s after it was cut off");
+        output.WriteLine($"{lost} was reset {(DateTime.UtcNow - cut).TotalSeconds:0.0} s after it was isolated");
 
         var next = await cluster.RunsAsync("disk", runs);
-        output.WriteLine($"disk runs on {next.Machine} {(next.At - cut).TotalSeconds:0.0} s after {lost} was cut off");
+        output.WriteLine($"disk started on {next.Machine} {(next.At - cut).TotalSeconds:0.0} s after {lost} was isolated");
         Assert.NotEqual(lost, next.Machine);
         cluster.AssertNeverTwo();
     }
@@ -63,7 +63,7 @@ public sealed class WatchdogTests(ITestOutputHelper output)
         cluster.AssertNeverTwo();
     }
 
-    /// <summary>Returns when the other nodes count on the watchdog of each machine.</summary>
+    /// <summary>Starts the cluster and waits until watchdog self-fencing is active on every node.</summary>
     private async Task<FencedCluster> StartAsync()
     {
         var cluster = await FencedCluster.StartAsync(Kind, output.WriteLine, static machines =>
@@ -75,14 +75,14 @@ public sealed class WatchdogTests(ITestOutputHelper output)
             }
         });
         foreach (var machine in cluster.Machines.Names)
-            await Eventually.HoldsAsync($"the watchdog of {machine} be counted on", FencedCluster.Limit, () => cluster.Machines.Execute(machine, $"grep 'other nodes need no person.*{Device}' /var/console").Code == 0);
+            await Eventually.HoldsAsync($"self-fencing is active on {machine}", FencedCluster.Limit, () => cluster.Machines.Execute(machine, $"grep 'watchdog self-fencing is active.*{Device}' /var/console").Code == 0);
         return cluster;
     }
 
     private static TimeSpan SinceFed(FencedCluster cluster, string machine)
     {
         var fed = cluster.Machines.Type(machine, $"grep ^fed {Device} | tail -n 1").Trim().Split(' ')[1];
-        return Stopwatch.GetElapsedTime(long.Parse(fed, CultureInfo.InvariantCulture));   // the same clock
+        return Stopwatch.GetElapsedTime(long.Parse(fed, CultureInfo.InvariantCulture));   // The keeper and Stopwatch use the same monotonic clock.
     }
 
     private static Task CutAsync(FencedCluster cluster, string machine) => Task.Run(() => cluster.Machines.Network.SetCables(int.Parse(machine[1..], null), plugged: false));

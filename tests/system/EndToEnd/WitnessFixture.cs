@@ -2,10 +2,10 @@ using Membership.Namespaces;
 
 namespace Membership.EndToEnd;
 
-/// <summary>A witness in a namespace of its own on the cluster's first link, with certificates for itself and every node.</summary>
+/// <summary>Runs a witness in a separate namespace on the cluster's first link, with certificates for the witness and every node.</summary>
 internal sealed class WitnessFixture : IDisposable
 {
-    /// <summary>Its host number: the first that belongs to no node.</summary>
+    /// <summary>The witness's host number, which is that of the first external host.</summary>
     public static readonly int Host = VirtualNetwork.StrangerFirst;
 
     private const int Port = 5403;
@@ -13,7 +13,7 @@ internal sealed class WitnessFixture : IDisposable
     private readonly NamespaceCluster _cluster;
     private readonly List<DaemonProcess> _runs = [];
 
-    /// <summary>Gives every node a folder of its own with its certificate and the cluster's configuration.</summary>
+    /// <summary>Creates a directory for each node with its certificate and a copy of the cluster configuration.</summary>
     public WitnessFixture(NamespaceCluster cluster)
     {
         _cluster = cluster;
@@ -33,28 +33,28 @@ internal sealed class WitnessFixture : IDisposable
         File.WriteAllText(ConfigurationPath, $"listen: \"{VirtualNetwork.Address(Host)}:{Port}\"\ntls: {{ ca: ca.pem, certificate: witness.pem, key: witness.key }}\nclusters: any\n");
     }
 
-    /// <summary>token + consensus of the lan profile.</summary>
+    /// <summary>The time that a view needs to settle: the sum of the lan profile's token and consensus timeouts.</summary>
     public static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(2.2);
 
-    /// <summary>Its lease: twice the time in which a view of the lan profile settles by any clock, because the timeout of <see cref="Quorum"/> is shorter.</summary>
+    /// <summary>The witness lease: twice the lan profile's settle time, allowing for clock drift. This minimum applies because the timeout in <see cref="Quorum"/> is shorter.</summary>
     public static readonly TimeSpan Lease = TimeSpan.FromSeconds(5.28);
 
-    /// <summary>Value of <c>quorum</c> in the configuration, for one vote of an even number of nodes.</summary>
+    /// <summary>The <c>quorum</c> setting for a witness with algorithm ffsplit, which adds one vote to an even number of nodes.</summary>
     public static string Quorum => QuorumBy("ffsplit");
 
-    /// <summary>Value of <c>quorum</c> in the configuration.</summary>
+    /// <summary>Returns the <c>quorum</c> setting for a witness with the given algorithm.</summary>
     /// <param name="algorithm">ffsplit or lms.</param>
     public static string QuorumBy(string algorithm) => $"{{ mode: majority, witness: {{ address: \"{VirtualNetwork.Address(Host)}:{Port}\", algorithm: {algorithm}, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key, timeout: 2s }} }}";
 
-    /// <summary>The run in progress or the last one.</summary>
+    /// <summary>The running witness process, or the most recent one.</summary>
     public DaemonProcess Process => _runs[^1];
 
-    /// <summary>What all runs wrote.</summary>
+    /// <summary>The combined logs of all witness processes.</summary>
     public string Log => string.Join('\n', _runs.Select(run => $"---- witness ----\n{run.Log}"));
 
     private string ConfigurationPath => Path.Combine(_cluster.Folder, "witness.yaml");
 
-    /// <summary>Starts it.</summary>
+    /// <summary>Starts a witness process.</summary>
     public void Start() => _runs.Add(DaemonProcess.StartProgram(DaemonProgram.Daemon, _cluster.Network.Namespace(Host), _cluster.Errors,
         "--witness", "--config", ConfigurationPath, "--state-dir", Path.Combine(_cluster.Folder, "witness-state")));
 

@@ -4,10 +4,10 @@ using Xunit;
 
 namespace Membership.EndToEnd;
 
-/// <content>A pair whose nodes are never there together, so that only the witness knows of both.</content>
+/// <content>Tests exclusive resources when the two nodes are never up at the same time, so that only the witness knows about both.</content>
 public partial class WitnessTests
 {
-    /// <summary>What node 1 has started since node 2 lost its power is on no disk that node 2 can read, and node 1 is frozen when node 2 gets the votes.</summary>
+    /// <summary>Node 1 starts the resource after node 2 has lost power, so node 2 has no record of that start. Node 1 is frozen when node 2 gets the witness's votes.</summary>
     [Trait("Depth", "system")]
     [RootFact]
     public async Task An_exclusive_resource_waits_for_the_node_that_had_the_votes_while_this_one_had_no_power()
@@ -24,11 +24,11 @@ public partial class WitnessTests
         Cluster.Network.SetCables(2, plugged: true);
         Node(2).Start();
         Output.WriteLine($"node 2: {await IsAsync(2, "blocked", owner: null, because: "n1")}");
-        await HoldsForAsync(WitnessFixture.Lease, "one db", () => ProgramsOf(1).Any(IsDatabase) && !ProgramsOf(2).Any(IsDatabase));
+        await HoldsForAsync(WitnessFixture.Lease, "db runs only on node 1", () => ProgramsOf(1).Any(IsDatabase) && !ProgramsOf(2).Any(IsDatabase));
 
-        // When that node answers again nobody has to do anything.
+        // Once node 1 responds again, the cluster recovers without an operator.
         foreach (var process in frozen) Command.Run("kill", "-CONT", $"{process}");
-        await Eventually.HoldsAsync("db running once", TakeOverLimit, () => Why(2)?.GetProperty("state").GetString() == "running" && ProgramsOf(1).Concat(ProgramsOf(2)).Count(IsDatabase) == 1, () => $"{Why(2)}");
+        await Eventually.HoldsAsync("exactly one running db", TakeOverLimit, () => Why(2)?.GetProperty("state").GetString() == "running" && ProgramsOf(1).Concat(ProgramsOf(2)).Count(IsDatabase) == 1, () => $"{Why(2)}");
     }
 
     private static bool IsDatabase((int Id, string Name) program) => program.Name == "sleep";
@@ -39,7 +39,7 @@ public partial class WitnessTests
             .Select(static id => (int.Parse(id, System.Globalization.CultureInfo.InvariantCulture), Path.GetFileName(new FileInfo($"/proc/{id}/exe").LinkTarget) ?? "")),
     ];
 
-    /// <summary>What that node says of db; null: it does not answer yet.</summary>
+    /// <summary>Returns the result of <c>mbr why db</c> on a node, or null if the node does not respond yet.</summary>
     private JsonElement? Why(int node)
     {
         var told = Command.Execute(DaemonProgram.Cli, "why", "db", "--json", "--socket", Node(node).SocketPath);
@@ -52,9 +52,9 @@ public partial class WitnessTests
     {
         JsonElement? seen = null;
         await Eventually.HoldsAsync($"db {state} as node {node} sees it", TakeOverLimit, () => (seen = Why(node)) is { } why && IsSo(why), () => $"{seen}; {Recorders[node - 1].Current?.Reason}");
-        return seen!.Value;   // it was seen
+        return seen!.Value;   // Not null, because the wait succeeded.
 
         bool IsSo(JsonElement why) => why.GetProperty("state").GetString() == state && (why.TryGetProperty("owner", out var has) ? has.GetString() : null) == owner
-            && why.GetProperty("decision").GetString()!.Contains(because, StringComparison.Ordinal);   // each state has a sentence
+            && why.GetProperty("decision").GetString()!.Contains(because, StringComparison.Ordinal);   // Every state has a decision text.
     }
 }

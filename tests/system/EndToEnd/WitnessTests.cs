@@ -6,23 +6,23 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Two nodes, or four, and a witness on a third site, with real daemons: one side goes on, whatever is cut, killed or started anew.</summary>
+/// <summary>Tests two or four real daemons with a witness on a third site. At most one partition may keep quorum through partitions, crashes and restarts.</summary>
 public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
 {
-    /// <summary>A witness without a past waits one lease and one settling time, then a node must ask.</summary>
+    /// <summary>The timeout for the first grant. A witness without saved state waits for one lease plus one settle time, and then needs a node's request.</summary>
     private static readonly TimeSpan FirstGrantLimit = TimeSpan.FromSeconds(25);
 
-    /// <summary>The other side must wait for the whole lease and the settling time.</summary>
+    /// <summary>The timeout for the witness's votes to move to another partition, which must wait for the full lease plus the settle time.</summary>
     private static readonly TimeSpan TakeOverLimit = TimeSpan.FromSeconds(25);
 
-    /// <summary>Four nodes, and the votes of all of them less one.</summary>
+    /// <summary>The total votes with algorithm lms (last man standing): four nodes, plus three for the witness.</summary>
     private const ulong LastManVotes = 7;
 
     private const string Address = "10.98.0.100";
 
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>At most one; removed before the cluster's network is.</summary>
+    /// <summary>Holds at most one witness, which is stopped before the cluster's network is removed.</summary>
     private readonly List<WitnessFixture> _witnesses = [];
 
     private WitnessFixture Witness => _witnesses[0];
@@ -92,7 +92,7 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         Cluster.Network.Separate(1, WitnessFixture.Host);
         await SettledAsync(quorate: [2], stopped: [1], TakeOverLimit);
 
-        Assert.Contains(Node(1).Daemon.Lines, line => line.Text.Contains("ended without renewal", StringComparison.Ordinal));
+        Assert.Contains(Node(1).Daemon.Lines, line => line.Text.Contains("expired without renewal", StringComparison.Ordinal));
         await NeverTwoSidesAsync();
     }
 
@@ -165,7 +165,7 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         Assert.False(Recorders[0].Current?.Quorate);
 
         Node(2).Daemon.Kill();
-        await Eventually.HoldsAsync("node 1 quorate, who was alone all the time", TakeOverLimit, () => Recorders[0].Current is { Quorate: true, View.Members.Count: 1 });
+        await Eventually.HoldsAsync("node 1 gains quorum after having been isolated throughout", TakeOverLimit, () => Recorders[0].Current is { Quorate: true, View.Members.Count: 1 });
         await NeverTwoSidesAsync();
     }
 
@@ -182,7 +182,7 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         Assert.Contains("membership://e2e/node/n1", Node(1).Daemon.Log, StringComparison.Ordinal);
     }
 
-    /// <summary>A machine without power closes no connection: its cables go first, then its daemon.</summary>
+    /// <summary>Powers off one node and asserts that the survivor regains quorum quickly. The cables go down first, because a host without power closes no connections.</summary>
     private async Task PowerOffAsync(int dead, int survivor)
     {
         await StartWithWitnessAsync(resource: $"{{ name: web-ip, type: ip, address: {Address}/24, prefer: [n{dead}] }}");
@@ -192,11 +192,11 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         await Eventually.HoldsAsync($"node {survivor} quorate alone", SettleLimit, () => Recorders[survivor - 1].Current is { Quorate: true, View.Members.Count: 1 });
 
         var alone = Recorders[survivor - 1].Entries.Where(entry => entry.Verdict?.View.Members.Count == 1 && entry.Time >= from).ToArray();
-        var wait = TimeSpan.FromMicroseconds((alone.First(entry => entry.Verdict!.Quorate).Time - alone[0].Time) / 1000.0); // not null, as just asked
-        Output.WriteLine($"quorate {(alone.First(entry => entry.Verdict!.Quorate).Time - from) / 1e6:0} ms after the cut, {wait.TotalMilliseconds:0} ms after the view");
-        Assert.True(wait < WitnessFixture.SettleTime, $"the witness was waited for {wait}");
+        var wait = TimeSpan.FromMicroseconds((alone.First(entry => entry.Verdict!.Quorate).Time - alone[0].Time) / 1000.0); // Not null, because of the filter above.
+        Output.WriteLine($"quorate {(alone.First(entry => entry.Verdict!.Quorate).Time - from) / 1e6:0} ms after the power loss, {wait.TotalMilliseconds:0} ms after the view");
+        Assert.True(wait < WitnessFixture.SettleTime, $"the node waited {wait} for the witness");
         await Eventually.HoldsAsync($"the address on node {survivor}", SettleLimit, () => Cluster.Network.HasAddress(survivor, Address));
-        Output.WriteLine($"the address is there {Stopwatch.GetElapsedTime(from).TotalMilliseconds:0} ms after the cut");
+        Output.WriteLine($"the virtual IP moved {Stopwatch.GetElapsedTime(from).TotalMilliseconds:0} ms after the power loss");
         await NeverTwoSidesAsync();
     }
 
@@ -228,7 +228,7 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         var from = Stopwatch.GetTimestamp();
         while (Stopwatch.GetElapsedTime(from) < time)
         {
-            Assert.True(condition(), $"no longer {what}");
+            Assert.True(condition(), $"no longer true: {what}");
             await Task.Delay(Look);
         }
     }

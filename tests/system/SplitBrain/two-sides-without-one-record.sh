@@ -62,25 +62,25 @@ databases() { for p in /proc/[0-9]*; do { tr '\0' '\n' < "$p/environ"; } 2> /dev
 why() { mbr why db --socket "$LAB/s$1.sock" 2>&1 | tr '\n' ' '; }
 until_says() {
   for _ in $(seq 120); do why "$1" | grep -Eq "$2" && return; sleep 0.5; done
-  say "n$1 never said: $2"; why "$1"; exit 4
+  say "timed out waiting for n$1 to report: $2"; why "$1"; exit 4
 }
 
 boot 1; boot 2
 start 1; start 2
 until_says 1 "running on n2"
-say "db runs on n2, which loses its power now"
+say "db is running on n2; cutting the power of n2"
 kill -9 $(programs 2) $(databases 2); boot 2
 until_says 1 "blocked|confirm-down"
 for _ in $(seq 60); do mbr node confirm-down n2 --socket "$LAB/s1.sock" > /dev/null 2>&1 && break; sleep 0.5; done
 until_says 1 "running on n1"
-say "db runs on n1 by the operator's word; daemon and keeper of n1 freeze now, and n2 gets power"
+say "db is running on n1 after confirm-down; freezing the daemon and keeper of n1, and booting n2"
 kill -STOP $(programs 1)
 start 2
 until_says 2 "n1"
 sleep 15
-say "n2 says: $(why 2 | cut -c1-240)"
+say "n2 reports: $(why 2 | cut -c1-240)"
 
 # n2 has written before the first line of n1 only: after it n1 never stopped.
 grep -q " n1" db.log && grep -q " n2" db.log || { say "db never wrote on both nodes: nothing was tested"; exit 4; }
-if sed -n '/ n1$/,$p' db.log | grep -q " n2"; then say "TWO NODES WROTE"; exit 1; fi
-say "one node wrote at a time"
+if sed -n '/ n1$/,$p' db.log | grep -q " n2"; then say "SPLIT BRAIN: two nodes wrote at the same time"; exit 1; fi
+say "only one node wrote at a time"

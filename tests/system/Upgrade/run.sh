@@ -7,7 +7,7 @@ cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../../.." || exit 74
 from=${1:-cafea3b} earlier=$PWD/.build/earlier/${1:-cafea3b}
 if [[ -z ${UPGRADE_IN_NAMESPACE:-} ]]; then
     if ((EUID != 0)) || ! git cat-file -e "$from^{commit}" 2>/dev/null; then
-        echo "skipped: it needs root, and commit $from in the history of this clone"
+        echo "skipped: this test needs root, and commit $from in the history of this clone"
         echo "0 passed, 0 failed, 1 skipped"
         exit 0
     fi
@@ -65,31 +65,31 @@ for node in 1 2 3; do stop "$node"; done
 
 printf 'resources:\n  - { name: once, type: process, command: [/bin/sh, -c, "flock -n -E 99 %s/owner sleep 100000; [ $? != 99 ] || touch %s/twice"] }\n' "$lab" "$lab" >>"$lab/membership.yaml"
 for node in 1 2 3; do start "$old" "$node"; done
-check "three nodes of $from have quorum and run a program" once
+check "three nodes of $from have quorum and run the resource" once
 check "three nodes of $from are healthy" state 1 '"state":"healthy"'
 is_older=$([[ $(protocol 1) == "$newest" ]] || echo yes)
 for node in 1 2 3; do
     stop "$node"
     start "$new" "$node"
-    check "n$node upgraded: it is back" state "$node" '"state":"healthy"'
-    check "n$node upgraded: the program runs, and runs once" once
-    check "n$node upgraded: its programs get locks" locks "$node"
-    if [[ $is_older ]] && ((node < 3)); then check "n$node upgraded: the rules are still those of $from, and n3 is named" state "$node" '"upgrade_waits":"[^"]*n3'; fi
+    check "n$node upgraded: it has rejoined" state "$node" '"state":"healthy"'
+    check "n$node upgraded: exactly one instance of the resource is running" once
+    check "n$node upgraded: its clients can acquire locks" locks "$node"
+    if [[ $is_older ]] && ((node < 3)); then check "n$node upgraded: the protocol version is still that of $from, and n3 is reported as blocking the upgrade" state "$node" '"upgrade_waits":"[^"]*n3'; fi
 done
-for node in 1 2 3; do check "n$node goes by the newer rules" says quorum "$node" '"rules":[1-9][0-9]*,"rules_await":\[\]'; done
+for node in 1 2 3; do check "n$node uses the newer protocol version" says quorum "$node" '"rules":[1-9][0-9]*,"rules_await":\[\]'; done
 
 stop 3
 start "$old" 3
 if [[ $is_older ]]; then
     wait "${pids[3]}"
-    check "n3 of $from refuses the newer directory with exit code 65" test $? = 65
+    check "n3 of $from rejects the newer state directory with exit code 65" test $? = 65
     rm -rf "$lab/state3"
     start "$old" 3
-    check "n3 of $from on a new directory is named as too old" state 1 '"state":"degraded".*"upgrade_waits":"node n3 runs an older version'
+    check "n3 of $from with an empty state directory is reported as too old" state 1 '"state":"degraded".*"upgrade_waits":"node n3 runs an older version'
 else
-    check "n3 of $from opens the directory and rejoins, because the protocol version is the same" state 3 '"state":"healthy"'
-    check "programs on n3 of $from get locks" locks 3
+    check "n3 of $from opens the state directory and rejoins, because the protocol version is the same" state 3 '"state":"healthy"'
+    check "clients on n3 of $from can acquire locks" locks 3
 fi
-check "after the downgrade of n3 the program runs once" once
+check "after the downgrade of n3 exactly one instance of the resource is running" once
 echo "$passed passed, $failed failed, 0 skipped"
 ((failed == 0))

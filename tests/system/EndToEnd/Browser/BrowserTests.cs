@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Membership.EndToEnd.Browser;
 
-/// <summary>The page in a real browser while real daemons are killed, cut and frozen: the headline is right within two seconds, and nothing on it jumps.</summary>
+/// <summary>Tests the web page in a real browser while daemons are killed, isolated and frozen. The headline must be correct within two seconds, and the layout must not shift.</summary>
 [Trait("Depth", "system")]
 public sealed class BrowserTests
 {
@@ -19,7 +19,7 @@ public sealed class BrowserTests
         """;
 
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan Moves = TimeSpan.FromSeconds(1.1);   // a service, first
+    private static readonly TimeSpan Moves = TimeSpan.FromSeconds(1.1);   // The time that a service needs to fail over before the headline can be correct.
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
     [BrowserFact]
@@ -29,37 +29,37 @@ public sealed class BrowserTests
         await using var cluster = new LoopbackCluster(3, Configuration) { MoreArguments = node => node switch { 1 => ["--allow-fault-injection"], 2 => ["--page", $"127.0.0.1:{port}"], _ => [] } };
         await cluster.StartAllAsync();
         using var browser = Open($"http://127.0.0.1:{port}/");
-        await HeadlineAsync(browser, "All is well.", Limit);
+        await HeadlineAsync(browser, "The cluster is healthy.", Limit);
 
         await DoAsync(browser, "use", "used");
         await DoAsync(browser, "fill", "filled");
 
         cluster.Kill(1);
-        await HeadlineAsync(browser, "n1 is missing. All services run.", Soon + Moves);
+        await HeadlineAsync(browser, "n1 is missing. All services are running.", Soon + Moves);
         await DoAsync(browser, "look", "looked");
 
         cluster.Daemon(2).Pause();
-        await HeadlineAsync(browser, "No news from n2", TimeSpan.FromSeconds(3) + Soon);
+        await HeadlineAsync(browser, "No response from n2", TimeSpan.FromSeconds(3) + Soon);
         cluster.Daemon(2).Resume();
-        await HeadlineAsync(browser, "n1 is missing. All services run.", Limit);
+        await HeadlineAsync(browser, "n1 is missing. All services are running.", Limit);
 
         cluster.Kill(2);
-        await HeadlineAsync(browser, "No news from n2", TimeSpan.FromSeconds(3) + Soon);
+        await HeadlineAsync(browser, "No response from n2", TimeSpan.FromSeconds(3) + Soon);
         cluster.Start(1);
         cluster.Start(2);
-        await HeadlineAsync(browser, "All is well.", Limit);
+        await HeadlineAsync(browser, "The cluster is healthy.", Limit);
 
-        foreach (var direction in new[] { Direction.Unspecified, Direction.In, Direction.Out })   // both at first
+        foreach (var direction in new[] { Direction.Unspecified, Direction.In, Direction.Out })   // Unspecified blocks both directions.
         {
             await cluster.CutAsync(1, direction: direction);
-            await HeadlineAsync(browser, "n1 is missing. All services run.", Soon + Moves);
+            await HeadlineAsync(browser, "n1 is missing. All services are running.", Soon + Moves);
             await cluster.CutAsync(1, isCut: false);
-            await HeadlineAsync(browser, "All is well.", Limit);
+            await HeadlineAsync(browser, "The cluster is healthy.", Limit);
         }
 
         cluster.Kill(1);
         cluster.Kill(3);
-        await HeadlineAsync(browser, "n2 has no quorum: nothing may run here.", Soon + TimeSpan.FromSeconds(1));   // a dead one is noticed first
+        await HeadlineAsync(browser, "n2 has no quorum: no services can run on this node.", Soon + TimeSpan.FromSeconds(1));   // The extra second is for failure detection.
         await browser.StandardInput.WriteLineAsync("end");
         await browser.WaitForExitAsync().WaitAsync(Limit);
     }
@@ -69,7 +69,7 @@ public sealed class BrowserTests
         await browser.StandardInput.WriteLineAsync(what);
         for (var line = "headline"; line != done;)
         {
-            line = await NextAsync(browser, 3 * Limit);   // many pages are opened
+            line = await NextAsync(browser, 3 * Limit);   // A check opens many pages, so it needs a longer timeout.
             Assert.True(line == done || line.StartsWith("headline", StringComparison.Ordinal), line);
         }
     }
@@ -79,10 +79,10 @@ public sealed class BrowserTests
         var folder = Environment.GetEnvironmentVariable("REWRITE") == "1" ? "docs" : ".build";
         var start = new ProcessStartInfo("node", [Path.Combine(AppContext.BaseDirectory, "Browser", "page.cjs"), url, Path.Combine(DaemonProgram.RepositoryRoot, folder, "page.png")]) { RedirectStandardInput = true, RedirectStandardOutput = true };
         start.Environment["NODE_PATH"] = BrowserFactAttribute.Modules;
-        return Process.Start(start)!;   // null only with a shell
+        return Process.Start(start)!;   // The result is null only with UseShellExecute.
     }
 
-    /// <summary>Other headlines may come before it.</summary>
+    /// <summary>Waits until the page shows a headline that starts with the given text. Other headlines may appear first.</summary>
     private static async Task HeadlineAsync(Process browser, string wanted, TimeSpan within)
     {
         var began = Stopwatch.GetTimestamp();
@@ -93,7 +93,7 @@ public sealed class BrowserTests
         }
     }
 
-    private static async Task<string> NextAsync(Process browser, TimeSpan within) => await browser.StandardOutput.ReadLineAsync().WaitAsync(within > TimeSpan.Zero ? within : TimeSpan.Zero) ?? "the browser ended";
+    private static async Task<string> NextAsync(Process browser, TimeSpan within) => await browser.StandardOutput.ReadLineAsync().WaitAsync(within > TimeSpan.Zero ? within : TimeSpan.Zero) ?? "the browser exited";
 
     private static int FreePort()
     {
@@ -103,15 +103,15 @@ public sealed class BrowserTests
     }
 }
 
-/// <summary>Skipped, with the way to get it, where there is no browser.</summary>
+/// <summary>Marks a test that needs a browser. Without one, the test is skipped with installation instructions.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class BrowserFactAttribute : FactAttribute
 {
     public BrowserFactAttribute()
     {
-        if (Command.Find("chromium") is null || Command.Find("node") is null || !Directory.Exists(Path.Combine(Modules, "playwright-core"))) Skip = "There is no browser: ./test.sh system installs Debian's chromium and nodejs, and playwright-core.";
+        if (Command.Find("chromium") is null || Command.Find("node") is null || !Directory.Exists(Path.Combine(Modules, "playwright-core"))) Skip = "No browser found. ./test.sh system installs playwright-core and Debian's chromium and nodejs.";
     }
 
-    /// <summary>Where test.sh restores packages of node.</summary>
+    /// <summary>The directory into which test.sh restores the Node.js packages.</summary>
     public static string Modules { get; } = Path.Combine(DaemonProgram.RepositoryRoot, ".build", "interop", "node_modules");
 }

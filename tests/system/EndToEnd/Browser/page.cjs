@@ -40,8 +40,8 @@ async function look(browser, url) {
       };
     });
     if (found.sideways > 0) wrong.push(`${width} px: ${found.sideways} px too wide`);
-    if (found.pale.length) wrong.push(`${width} px, ${colorScheme}: too pale: ${found.pale.slice(0, 3).join(' | ')}`);
-    if (found.markup) wrong.push('a name became markup');
+    if (found.pale.length) wrong.push(`${width} px, ${colorScheme}: contrast too low: ${found.pale.slice(0, 3).join(' | ')}`);
+    if (found.markup) wrong.push('a name was rendered as HTML');
     await page.close();
   }
   return wrong;
@@ -57,8 +57,8 @@ async function use(browser, url) {
   await page.waitForSelector('#events li');
   const [stood, title] = [await places(page), await page.textContent('h1')];
   const see = async (what, text) => {
-    await page.waitForFunction(([selector, words]) => document.querySelector(selector)?.textContent.includes(words), [what, text], { timeout: 5000 }).catch(async () => wrong.push(`${what} has no "${text}" but "${await page.textContent(what)}"`));
-    if (await places(page) !== stood) wrong.push(`machines moved at "${text}"`);
+    await page.waitForFunction(([selector, words]) => document.querySelector(selector)?.textContent.includes(words), [what, text], { timeout: 5000 }).catch(async () => wrong.push(`${what} should contain "${text}" but contains "${await page.textContent(what)}"`));
+    if (await places(page) !== stood) wrong.push(`nodes moved at "${text}"`);
     if (await page.textContent('h1') !== title) wrong.push(`the headline changed at "${text}"`);
   };
   await page.focus('.name');
@@ -70,22 +70,22 @@ async function use(browser, url) {
   await page.click('#side .act:has-text("moves to")');
   await see('.bar', 'What if web moves to');
   await page.keyboard.press('Escape');
-  await see('.bar', 'Now');
+  await see('.bar', 'Live');
   await page.click('.cable');
-  await see('.bar', 'cable A of n1 breaks');
+  await see('.bar', 'link A of n1 fails');
   await page.keyboard.press('Escape');
   await page.focus('#time');
   await page.keyboard.press('ArrowLeft');
-  await see('.bar', 'As it was at');
-  if (await page.evaluate(() => document.activeElement.id) !== 'time') wrong.push('the line of time has lost its focus');
+  await see('.bar', 'State at');
+  if (await page.evaluate(() => document.activeElement.id) !== 'time') wrong.push('the timeline lost the focus');
   await page.keyboard.press('Home');
-  await see('.bar', 'As it was at');
+  await see('.bar', 'State at');
   await page.keyboard.press('End');
-  await see('.bar', 'Now');
+  await see('.bar', 'Live');
   await page.click('#events li button');
-  await see('.bar', 'As it was at');
+  await see('.bar', 'State at');
   await page.keyboard.press('Escape');
-  await see('.bar', 'Now');
+  await see('.bar', 'Live');
   await page.close();
   return wrong;
 }
@@ -109,7 +109,7 @@ async function fill(browser, url) {
       outside: [...document.querySelectorAll('.node *')].filter(element => { const [own, node] = [element.getBoundingClientRect(), element.closest('.node').getBoundingClientRect()]; return own.width && !element.closest('.cable') && (own.right > node.right + 1 || own.bottom > node.bottom + 1); }).length,
       failed: document.querySelector('h1').textContent.includes('service-4') || !document.querySelector('.service.bad'),
     }));
-    if (found.sideways > 0 || found.outside || (count > 3 && !found.failed)) wrong.push(`${machines} machines, ${count} services, ${width} px: ${JSON.stringify(found)}`);
+    if (found.sideways > 0 || found.outside || (count > 3 && !found.failed)) wrong.push(`${machines} nodes, ${count} services, ${width} px: ${JSON.stringify(found)}`);
     if (machines === 7 && width === SIZES[0][0]) {
       const session = await page.context().newCDPSession(page);
       const heap = async () => { await session.send('HeapProfiler.collectGarbage'); return (await session.send('Runtime.getHeapUsage')).usedSize; };
@@ -119,7 +119,7 @@ async function fill(browser, url) {
       const before = await heap();
       for (let hour = 0; hour < 4; hour++) await page.waitForResponse('**/live');
       const grown = await heap() - before;
-      if (grown > 500_000) wrong.push(`2000 beats took ${grown} bytes`);
+      if (grown > 500_000) wrong.push(`2000 heartbeat events grew the heap by ${grown} bytes`);
     }
     await page.close();
   }
@@ -136,10 +136,10 @@ async function main([url, screenshot]) {
   let stood = '';
   const timer = setInterval(async () => {
     const headline = await page.textContent('h1').catch(() => shown);
-    if (headline === shown || headline.startsWith('Asking')) return;
+    if (headline === shown || headline.startsWith('Connecting')) return;
     shown = headline;
     const now = await places(page);
-    if (stood && now !== stood) say(`wrong machines moved: ${stood} -> ${now}`);
+    if (stood && now !== stood) say(`wrong nodes moved: ${stood} -> ${now}`);
     stood = now;
     say(`headline ${headline}`);
   }, 50);

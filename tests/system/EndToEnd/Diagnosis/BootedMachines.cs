@@ -5,14 +5,14 @@ using Xunit;
 
 namespace Membership.EndToEnd.Diagnosis;
 
-/// <summary>The machines of a cluster as their operators have them: each boots a systemd of its own with the units of the package, has its own <c>/etc</c>, <c>/var</c> and <c>/run</c>, and is told what to do by typing.</summary>
-/// <remarks>They are called n1, n2 and so on. A further machine on the same network belongs to no cluster: <see cref="Client"/>. The switch can be typed at too: <see cref="Switch"/>.</remarks>
+/// <summary>Simulated hosts that behave like production ones. Each boots its own systemd with the packaged units, has its own <c>/etc</c>, <c>/var</c> and <c>/run</c>, and is operated through shell commands.</summary>
+/// <remarks>The hosts are named n1, n2 and so on. Commands can also run on <see cref="Client"/>, a host outside the cluster, and on <see cref="Switch"/>.</remarks>
 internal sealed class BootedMachines : IAsyncDisposable
 {
-    /// <summary>The machine of whoever uses the service.</summary>
+    /// <summary>The name of the external host from which the service is used.</summary>
     public const string Client = "client";
 
-    /// <summary>The switch: <c>v3l0</c> is its port for the first cable of n3.</summary>
+    /// <summary>The name of the network switch. Its port for the first link of n3, for example, is <c>v3l0</c>.</summary>
     public const string Switch = "switch";
 
     private const string DiskSize = "64m";
@@ -21,12 +21,12 @@ internal sealed class BootedMachines : IAsyncDisposable
     private static readonly string[] Units = ["membershipd", "membership-keeper", "membership-witness"];
 
     private readonly string _top = Directory.CreateTempSubdirectory("membership-ways.").FullName;
-    private readonly ConcurrentDictionary<string, Process> _running = [];   // a power device may switch them while the test types
+    private readonly ConcurrentDictionary<string, Process> _running = [];   // A fence device may power hosts on or off while the test runs commands.
     private readonly Action<string> _output;
 
-    /// <param name="names">Their host names.</param>
-    /// <param name="links">Cables of each.</param>
-    /// <param name="output">Takes what was typed and printed.</param>
+    /// <param name="names">The host names.</param>
+    /// <param name="links">The number of network links per host.</param>
+    /// <param name="output">Receives the commands and their output.</param>
     public BootedMachines(IReadOnlyList<string> names, int links, Action<string> output)
     {
         (Names, _output) = (names, output);
@@ -39,16 +39,16 @@ internal sealed class BootedMachines : IAsyncDisposable
         }
     }
 
-    /// <summary>Host names; the first one has the address 10.98.0.1, and so on.</summary>
+    /// <summary>The host names. The first host has the address 10.98.0.1, and so on.</summary>
     public IReadOnlyList<string> Names { get; }
 
-    /// <summary>The wires.</summary>
+    /// <summary>The virtual network that connects the hosts.</summary>
     public VirtualNetwork Network { get; }
 
-    /// <summary>Its power is on.</summary>
+    /// <summary>Returns true if the host is powered on.</summary>
     public bool IsOn(string machine) => _running.ContainsKey(machine);
 
-    /// <summary>The power is switched on; returns when its systemd answers.</summary>
+    /// <summary>Powers a host on and waits until its systemd is ready.</summary>
     public async Task BootAsync(string machine)
     {
         var host = NumberOf(machine);
@@ -60,35 +60,35 @@ internal sealed class BootedMachines : IAsyncDisposable
         _running[machine] = boot;
         await Eventually.HoldsAsync($"systemd on {machine}", BootLimit, () =>
         {
-            if (!_running.TryGetValue(machine, out var now) || now != boot) return true;   // it has lost its power again
-            return boot.HasExited ? throw new CommandFailedException($"{machine} does not boot: {Console(machine)}") : File.Exists($"/proc/{boot.Id}/root/run/systemd/private");
+            if (!_running.TryGetValue(machine, out var now) || now != boot) return true;   // The host was powered off again during the boot.
+            return boot.HasExited ? throw new CommandFailedException($"{machine} failed to boot: {Console(machine)}") : File.Exists($"/proc/{boot.Id}/root/run/systemd/private");
         });
     }
 
-    /// <summary>It loses its power; what is on its disk stays.</summary>
+    /// <summary>Simulates a power loss. The content of the host's disk is preserved.</summary>
     public async Task PowerOffAsync(string machine)
     {
         if (!_running.TryRemove(machine, out var boot)) return;
         var host = NumberOf(machine);
-        await Eventually.HoldsAsync($"{machine} without a process", BootLimit, () =>
+        await Eventually.HoldsAsync($"no process left on {machine}", BootLimit, () =>
         {
-            Network.PowerOff(host);   // again, for a process that was born meanwhile
+            Network.PowerOff(host);   // Repeated on each poll, in case a process has started meanwhile.
             return boot.HasExited && RemoveGroups(Network.Namespace(host));
         });
         ForgetAddresses(host);
         boot.Dispose();
     }
 
-    /// <summary>Types a line; the test fails when it does.</summary>
+    /// <summary>Runs a shell command on a host and returns its output. The test fails if the command fails.</summary>
     public string Type(string machine, string line)
     {
         var (code, printed, error) = Execute(machine, line);
         _output($"{machine}# {line}\n{printed}{error}");
-        Assert.True(code == 0, $"{machine}# {line}\nended with {code}\n{printed}{error}");
+        Assert.True(code == 0, $"{machine}# {line}\nexited with code {code}\n{printed}{error}");
         return printed;
     }
 
-    /// <summary>What a line prints, whatever it ends with.</summary>
+    /// <summary>Runs a shell command on a host and returns its exit code and output, even if it fails.</summary>
     public (int Code, string Output, string Error) Execute(string machine, string line) => machine switch
     {
         Switch => Command.Execute("ip", CommandLimit, "netns", "exec", Network.BridgeNamespace, "bash", "-c", line),
@@ -97,7 +97,7 @@ internal sealed class BootedMachines : IAsyncDisposable
             "env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LANG=C.UTF-8", $"DOTNET_ROOT={DaemonProgram.DotnetRoot}", "bash", "-c", line),
     };
 
-    /// <summary>Writes a file of a machine that has no power yet.</summary>
+    /// <summary>Writes a file to the disk of a host that has not booted yet.</summary>
     public void Write(string machine, string path, string text, UnixFileMode mode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.GroupRead | UnixFileMode.OtherRead)
     {
         var file = PathOf(machine, path);
@@ -106,14 +106,14 @@ internal sealed class BootedMachines : IAsyncDisposable
         File.SetUnixFileMode(file, mode);
     }
 
-    /// <summary>A unit starts with the machine.</summary>
+    /// <summary>Enables a systemd unit, so that it starts when the host boots.</summary>
     public void Enable(string machine, string unit)
     {
         Directory.CreateDirectory(PathOf(machine, "/etc/systemd/user/default.target.wants"));
         File.CreateSymbolicLink(PathOf(machine, $"/etc/systemd/user/default.target.wants/{unit}.service"), $"../{unit}.service");
     }
 
-    /// <summary>The machine of which somebody speaks by its name or address.</summary>
+    /// <summary>Returns the name of the host that has the given name or IP address.</summary>
     public string Named(string place) => Names.First(name => place == name || place == $"{VirtualNetwork.Address(NumberOf(name))}");
 
     private int NumberOf(string machine) => Names.ToList().IndexOf(machine) + 1;
@@ -135,7 +135,7 @@ internal sealed class BootedMachines : IAsyncDisposable
         UnexpectedErrors.ThrowIfAnyIn(log);
     }
 
-    /// <summary>A machine that boots has only the addresses of its own. Those that its keeper had added stay in the namespace, unless it saw the cables go before it was killed.</summary>
+    /// <summary>Removes a host's virtual IPs, as a real reboot would. They stay in the namespace unless the keeper noticed the lost carrier before it was killed.</summary>
     private void ForgetAddresses(int host)
     {
         for (var link = 0; link < Network.Links; link++)
@@ -147,7 +147,7 @@ internal sealed class BootedMachines : IAsyncDisposable
         }
     }
 
-    /// <summary>The kernel keeps the groups of a machine's processes until somebody removes them, which it allows once the last process has gone. A machine that lost its power right after it was switched on has none yet.</summary>
+    /// <summary>Removes a host's cgroups, which the kernel allows only after their last process has exited. A host that lost power right after power-on has none yet.</summary>
     private static bool RemoveGroups(string machine) =>
         Command.Execute("unshare", "--mount", "sh", "-ec", $"mount -t cgroup2 cgroup2 /sys/fs/cgroup; [ ! -e /sys/fs/cgroup/{machine} ] || find /sys/fs/cgroup/{machine} -depth -type d -exec rmdir {{}} +").Code == 0;
 
@@ -155,10 +155,10 @@ internal sealed class BootedMachines : IAsyncDisposable
 
     private string PathOf(string machine, string path) => Path.Combine(Disk(machine), "changes", path.TrimStart('/'));
 
-    /// <summary>What its units wrote.</summary>
+    /// <summary>Returns the console output of a host's units.</summary>
     private string Console(string machine) => File.Exists(PathOf(machine, "/var/console")) ? File.ReadAllText(PathOf(machine, "/var/console")) : "";
 
-    /// <summary>As the package has it, but for a manager of user units: its target at boot has another name, and there is no journal.</summary>
+    /// <summary>Returns a packaged unit file, adapted to a systemd user instance, which has a different boot target and no journal.</summary>
     private static string Unit(string name) => File.ReadAllText(Path.Combine(DaemonProgram.RepositoryRoot, $"packaging/systemd/{name}.service"))
         .Replace("multi-user.target", "default.target", StringComparison.Ordinal)
         .Replace("[Service]\n", "[Service]\nStandardOutput=append:/var/console\nStandardError=append:/var/console\n", StringComparison.Ordinal);

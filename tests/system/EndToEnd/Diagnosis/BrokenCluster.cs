@@ -5,14 +5,14 @@ using Xunit;
 
 namespace Membership.EndToEnd.Diagnosis;
 
-/// <summary>A cluster with a service that is broken and mended in one way after the other, and asked each time: does the first screen name cause and machine, does the named command mend it, is the service there?</summary>
+/// <summary>Runs fault scenarios one after another on a cluster with a service. For each, checks that <c>mbr status</c> names the cause and the node, that the suggested command repairs the fault, and that the service is available.</summary>
 internal sealed class BrokenCluster : IAsyncDisposable
 {
     private const string Service = "10.98.0.100";
 
     /// <summary>The status reports a failed write for a minute after the disk is repaired; the rest is for the repair itself.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60 + 40);
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(300);   // each look starts two programs
+    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(300);   // Each poll starts two processes.
 
     private readonly BootedMachines _machines;
     private readonly ServiceClient _client;
@@ -26,7 +26,7 @@ internal sealed class BrokenCluster : IAsyncDisposable
         _client = new ServiceClient(_machines.Network, new IPEndPoint(IPAddress.Parse(Service), 80));
     }
 
-    /// <summary>Goes through all ways, one after the other; the test fails when one of them did.</summary>
+    /// <summary>Runs all scenarios in order, and fails the test at the end if any of them failed.</summary>
     public static async Task TryAsync(ClusterKind kind, IEnumerable<Way> ways, Action<string> output)
     {
         var failed = new List<string>();
@@ -45,7 +45,7 @@ internal sealed class BrokenCluster : IAsyncDisposable
                     failed.Add($"{way.Name}: {e.Message}");
                     output($"==== {way.Name}: FAILED: {e.Message}");
                     var broken = cluster;
-                    cluster = null;   // the next way begins with machines that are well
+                    cluster = null;   // The next scenario starts with a fresh, healthy cluster.
                     await broken.DisposeAsync();
                 }
             }
@@ -88,41 +88,41 @@ internal sealed class BrokenCluster : IAsyncDisposable
         await way.Break(_machines);
         if (way.MendsItself)
         {
-            await Eventually.HoldsAsync("silence", Limit, () => _client.Answers is null);
+            await Eventually.HoldsAsync("a service outage", Limit, () => _client.Answers is null);
             await IsWellAsync(way.SeenOn);
-            return $"mended itself after {Stopwatch.GetElapsedTime(started).TotalSeconds:0.0} s";
+            return $"recovered automatically after {Stopwatch.GetElapsedTime(started).TotalSeconds:0.0} s";
         }
 
         var (problem, screen) = await NamedAsync(way);
         var told = Stopwatch.GetElapsedTime(started);
         _output($"{way.SeenOn}# mbr status\n{screen.Text}");
-        await Eventually.HoldsAsync(way.IsOutage ? "silence" : "an answer of the service", Limit, () => _client.Answers is null == way.IsOutage);
+        await Eventually.HoldsAsync(way.IsOutage ? "a service outage" : "a response from the service", Limit, () => _client.Answers is null == way.IsOutage);
 
         if (way.Hands is { } hands) await hands(_machines);
         if (way.Hands is null || way.IsCommandNeeded) _machines.Type(problem.On.Length > 0 ? _machines.Named(problem.On) : way.SeenOn, problem.Command);
         if (way.Later is { } later)
         {
-            await LookAsync($"a screen that does not say {string.Join(", ", way.Told)}", () => !FirstScreen.Of(_machines, way.SeenOn).Says(way.Told), static () => "it still does");
+            await LookAsync($"a status that no longer reports {string.Join(", ", way.Told)}", () => !FirstScreen.Of(_machines, way.SeenOn).Says(way.Told), static () => "the problem is still reported");
             await later(_machines);
         }
 
         await IsWellAsync(way.SeenOn, way.Told);
-        return $"told after {told.TotalSeconds:0.0} s: \"{problem.Text}\", mended by {(way.Hands is null || way.IsCommandNeeded ? $"`{problem.Command}`" : "hand")} after {Stopwatch.GetElapsedTime(started).TotalSeconds:0.0} s; longest silence {_client.TakeLongestSilence().TotalSeconds:0.0} s";
+        return $"reported after {told.TotalSeconds:0.0} s: \"{problem.Text}\", repaired by {(way.Hands is null || way.IsCommandNeeded ? $"`{problem.Command}`" : "hand")} after {Stopwatch.GetElapsedTime(started).TotalSeconds:0.0} s; longest downtime {_client.TakeLongestSilence().TotalSeconds:0.0} s";
     }
 
     private async Task<(Problem Problem, FirstScreen Screen)> NamedAsync(Way way)
     {
         FirstScreen? screen = null;
-        await LookAsync($"a screen of {way.SeenOn} that says {string.Join(", ", way.Told)}", () => (screen = FirstScreen.Of(_machines, way.SeenOn)).Naming(way.Told) is not null, () => $"\n{screen}");
+        await LookAsync($"a status on {way.SeenOn} that reports {string.Join(", ", way.Told)}", () => (screen = FirstScreen.Of(_machines, way.SeenOn)).Naming(way.Told) is not null, () => $"\n{screen}");
         return (screen!.Naming(way.Told)!, screen);
     }
 
-    /// <summary>The cluster is healthy, nothing is left of what was broken, and the service is at home.</summary>
+    /// <summary>Waits until the cluster is healthy, the problem is no longer reported, and the service responds from its preferred node.</summary>
     private async Task IsWellAsync(string seenOn, params string[] told)
     {
         FirstScreen? screen = null;
-        await LookAsync($"a healthy cluster{(told.Length > 0 ? $" where nothing says {string.Join(", ", told)}" : "")}", () => (screen = FirstScreen.Of(_machines, seenOn)).State == "healthy" && !(told.Length > 0 && screen.Says(told)), () => $"\n{screen}");
-        await Eventually.HoldsAsync("the service at home", Limit, () => _client.Answers == "n1", () => $"it answers from {_client.Answers ?? "nowhere"}");
+        await LookAsync($"a healthy cluster{(told.Length > 0 ? $" that does not report {string.Join(", ", told)}" : "")}", () => (screen = FirstScreen.Of(_machines, seenOn)).State == "healthy" && !(told.Length > 0 && screen.Says(told)), () => $"\n{screen}");
+        await Eventually.HoldsAsync("the service on its preferred node", Limit, () => _client.Answers == "n1", () => $"the service responds from {_client.Answers ?? "nowhere"}");
     }
 
     private static async Task LookAsync(string what, Func<bool> isSeen, Func<string> seen)
@@ -130,7 +130,7 @@ internal sealed class BrokenCluster : IAsyncDisposable
         var from = Stopwatch.GetTimestamp();
         while (!isSeen())
         {
-            if (Stopwatch.GetElapsedTime(from) > Limit) throw new TimeoutException($"never saw {what} within {Limit.TotalSeconds} s; seen: {seen()}");
+            if (Stopwatch.GetElapsedTime(from) > Limit) throw new TimeoutException($"timed out after {Limit.TotalSeconds} s waiting for: {what}; last observed: {seen()}");
             await Task.Delay(Pace);
         }
     }

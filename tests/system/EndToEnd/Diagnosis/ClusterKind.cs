@@ -3,12 +3,12 @@ using Membership.Namespaces;
 
 namespace Membership.EndToEnd.Diagnosis;
 
-/// <summary>A cluster as the manual sets it up, with a service that is at home on n1: an address, and behind it a unit that answers with the name of its machine.</summary>
-/// <param name="Machines">Host names; nodes are called n1 and so on, another one is their witness.</param>
-/// <param name="Links">Cables of each.</param>
-/// <param name="Quorum">Value of <c>quorum</c> in the configuration.</param>
-/// <param name="MoreResources">Further lines of <c>resources</c>.</param>
-/// <param name="MoreWords">Further words of the service.</param>
+/// <summary>A cluster layout, set up as in the manual, with a service that prefers n1. The service is a virtual IP and a systemd unit that responds with its host name.</summary>
+/// <param name="Machines">The host names. Nodes are named n1, n2 and so on. A host named witness runs the witness.</param>
+/// <param name="Links">The number of network links per host.</param>
+/// <param name="Quorum">The value of <c>quorum</c> in the configuration file.</param>
+/// <param name="MoreResources">Additional lines for the <c>resources</c> section.</param>
+/// <param name="MoreWords">Additional YAML keys for both resources of the service.</param>
 internal sealed record ClusterKind(IReadOnlyList<string> Machines, int Links, string Quorum, string MoreResources = "", string MoreWords = "")
 {
     private const string Witness = "witness";
@@ -34,7 +34,7 @@ internal sealed record ClusterKind(IReadOnlyList<string> Machines, int Links, st
 
         """;
 
-    /// <summary>A service that an init script starts, whose status hangs when it is told to.</summary>
+    /// <summary>The init script of the db resource. Its status action hangs while the file /run/hangs exists.</summary>
     private const string Script = """
         #!/bin/sh
         case $1 in
@@ -45,23 +45,23 @@ internal sealed record ClusterKind(IReadOnlyList<string> Machines, int Links, st
 
         """;
 
-    /// <summary>Three machines, each with two cables.</summary>
+    /// <summary>Three nodes with two links each.</summary>
     public static ClusterKind Three { get; } = new(["n1", "n2", "n3"], 2, "{ mode: majority }", "  - { name: db, type: script, script: /usr/sbin/db, prefer: n1, failback: always, check: 1s, check_timeout: 1s }\n");
 
-    /// <summary>Two, and a witness on a third.</summary>
+    /// <summary>Two nodes and a witness on a third host.</summary>
     public static ClusterKind Pair { get; } = new(
         ["n1", "n2", Witness], 1, "{ mode: majority, witness: { address: \"10.98.0.3:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key } }");
 
-    /// <summary>Two alone: what clients use is served on both sides of a cut, and a database runs at most once.</summary>
+    /// <summary>Two nodes without a witness. During a partition, the web service runs on both nodes and the exclusive database on at most one.</summary>
     public static ClusterKind PairAlone { get; } = new(
         ["n1", "n2"], 1, "{ mode: two-node }", "  - { name: db, type: script, script: /usr/sbin/db, prefer: n1, failback: always, exclusive: true }\n", ", split: serve-both");
 
-    /// <summary>Further words of each machine in <c>nodes</c>.</summary>
+    /// <summary>Returns additional YAML keys for a host's entry in <c>nodes</c>.</summary>
     public Func<string, string> MoreOfNode { get; init; } = static _ => "";
 
     private IEnumerable<string> Nodes => Machines.Where(static name => name != Witness);
 
-    /// <summary>Puts everything on the disks of machines that have no power yet.</summary>
+    /// <summary>Writes the configuration, keys and service files to the hosts' disks. Call this before they boot.</summary>
     public void Prepare(BootedMachines machines)
     {
         var key = $"1 active {Convert.ToBase64String(RandomNumberGenerator.GetBytes(32))}\n";

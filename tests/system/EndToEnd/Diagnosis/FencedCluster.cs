@@ -4,14 +4,14 @@ using Xunit;
 
 namespace Membership.EndToEnd.Diagnosis;
 
-/// <summary>A cluster whose machines have power devices, and two services that must never run twice: <c>db</c>, a program, and <c>disk</c>, what an init script mounts.</summary>
-/// <remarks>Each run of a service takes the lock of a file that all machines see. The kernel gives it back when the last process of that run has ended, however that came: who does not get it is the second owner, at whatever time.</remarks>
+/// <summary>A cluster with fence devices and two exclusive services: <c>db</c>, a process, and <c>disk</c>, an init script that simulates a mount.</summary>
+/// <remarks>Each service instance takes a lock on a file that all hosts share. The kernel releases the lock when the instance's last process exits, for whatever reason. An instance that cannot get the lock is therefore a second owner, however brief the overlap.</remarks>
 internal sealed class FencedCluster : IAsyncDisposable
 {
-    /// <summary>Long enough for machines that boot beside other tests.</summary>
+    /// <summary>The timeout for waits. It is long enough for hosts to boot while other tests are running.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(300);   // each look starts two programs
+    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(300);   // Each poll starts two processes.
 
     private readonly string _runs = Directory.CreateTempSubdirectory("membership-runs.").FullName;
     private readonly Action<string> _output;
@@ -30,19 +30,19 @@ internal sealed class FencedCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>A power strip with all machines; plug 1 is that of n1.</summary>
+    /// <summary>The address of the PDU that powers all hosts. Plug 1 powers n1, and so on.</summary>
     public const string Strip = "10.98.9.1";
 
-    /// <summary>One for the second supply of n3.</summary>
+    /// <summary>The address of the PDU for the second power supply of n3.</summary>
     public const string SecondStrip = "10.98.9.2";
 
-    /// <summary>Three machines; n3 has two supplies.</summary>
+    /// <summary>Three nodes, of which n3 has two power supplies.</summary>
     public static ClusterKind Three { get; } = new(["n1", "n2", "n3"], 1, "{ mode: majority }", Services) { MoreOfNode = static name => Fence(name) };
 
-    /// <summary>Two, without a witness.</summary>
+    /// <summary>Two nodes without a witness.</summary>
     public static ClusterKind Pair { get; } = new(["n1", "n2"], 1, "{ mode: two-node }", $"{Services}fencing: {{ delay: {PairDelay.TotalSeconds}s }}\n", ", split: serve-both") { MoreOfNode = static name => Fence(name, ", off_within: 3s") };
 
-    /// <summary>How long one of a pair waits for the other.</summary>
+    /// <summary>The fencing delay of the two-node cluster: how long one node waits so that the other can fence first.</summary>
     public static TimeSpan PairDelay => TimeSpan.FromSeconds(5);
 
     private static string Services => """
@@ -67,7 +67,7 @@ internal sealed class FencedCluster : IAsyncDisposable
 
         """;
 
-    /// <summary>Its stop fails as that of a disk that somebody still uses.</summary>
+    /// <summary>The init script of the disk resource. While /run/busy exists, its stop fails like the unmount of a busy file system.</summary>
     private const string Script = """
         #!/bin/sh
         case $1 in
@@ -80,14 +80,14 @@ internal sealed class FencedCluster : IAsyncDisposable
 
         """;
 
-    /// <summary>Its machines.</summary>
+    /// <summary>The cluster's hosts.</summary>
     public BootedMachines Machines { get; }
 
-    /// <summary>What gives them power.</summary>
+    /// <summary>The fake fence devices that power the hosts.</summary>
     public PowerDevices Power { get; }
 
-    /// <summary>Returns when all machines are there and both services run.</summary>
-    /// <param name="prepare">Writes more to the disks of its machines before they boot.</param>
+    /// <summary>Boots all hosts and waits until the cluster is healthy and both services are running.</summary>
+    /// <param name="prepare">Writes additional files to the hosts' disks before they boot.</param>
     public static async Task<FencedCluster> StartAsync(ClusterKind kind, Action<string> output, Action<BootedMachines>? prepare = null)
     {
         var cluster = new FencedCluster(kind, output);
@@ -106,29 +106,29 @@ internal sealed class FencedCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Where a service began last.</summary>
+    /// <summary>Returns the host on which a service was started most recently.</summary>
     public string OwnerOf(string service) => Runs(service)[^1].Machine;
 
-    /// <summary>Waits until a service has begun anew.</summary>
-    /// <param name="after">So many times it had begun before; null: it runs somewhere.</param>
-    /// <returns>Its new machine, and when it began.</returns>
+    /// <summary>Waits for the next start of a service.</summary>
+    /// <param name="after">The number of earlier starts to ignore. With 0, the method waits for the first start.</param>
+    /// <returns>The host on which the service started, and the start time.</returns>
     public async Task<(string Machine, DateTime At)> RunsAsync(string service, int after = 0)
     {
-        await Eventually.HoldsAsync($"{service} beginning", Limit, () => Runs(service).Count > after, () => $"{string.Join("; ", Runs(service))}\n{Screen()}");
+        await Eventually.HoldsAsync($"a start of {service}", Limit, () => Runs(service).Count > after, () => $"{string.Join("; ", Runs(service))}\n{Screen()}");
         return Runs(service)[after];
     }
 
-    /// <summary>How often a service has begun.</summary>
+    /// <summary>Returns how many times a service has been started.</summary>
     public int CountOf(string service) => Runs(service).Count;
 
-    /// <summary>No service ever ran twice.</summary>
+    /// <summary>Asserts that no service ever had two instances running at once.</summary>
     public void AssertNeverTwo() => Assert.DoesNotContain(AllRuns, static line => line.EndsWith("is the second one", StringComparison.Ordinal));
 
-    /// <summary>A machine that is up says this on its first screen, in one sentence.</summary>
+    /// <summary>Waits until <c>mbr status</c> on a running host shows a problem whose text contains all the given keywords.</summary>
     public async Task<Problem> SaysAsync(string machine, params string[] words)
     {
         FirstScreen? screen = null;
-        await Eventually.HoldsAsync($"a screen of {machine} that says {string.Join(", ", words)}", Limit, async () =>
+        await Eventually.HoldsAsync($"a status on {machine} that reports {string.Join(", ", words)}", Limit, async () =>
         {
             screen = FirstScreen.Of(Machines, machine);
             if (screen.Naming(words) is not null) return true;
@@ -136,16 +136,16 @@ internal sealed class FencedCluster : IAsyncDisposable
             return false;
         }, () => $"\n{screen}");
         _output($"{machine}# mbr status\n{screen!.Text}");
-        return screen.Naming(words)!;   // it was just seen
+        return screen.Naming(words)!;   // Not null, because the wait succeeded.
     }
 
-    /// <summary>Waits until all machines are there, and nothing is wrong.</summary>
+    /// <summary>Waits until the cluster reports that it is healthy.</summary>
     public async Task IsWellAsync()
     {
         FirstScreen? screen = null;
         await Eventually.HoldsAsync("a healthy cluster", Limit, async () =>
         {
-            screen = FirstScreen.Of(Machines, OwnerOf("db"));   // who has just got it is not the one that starts
+            screen = FirstScreen.Of(Machines, OwnerOf("db"));   // Query db's current owner, because that host is not the one that is rebooting.
             if (screen.State == "healthy") return true;
             await Task.Delay(Pace);
             return false;
@@ -165,7 +165,7 @@ internal sealed class FencedCluster : IAsyncDisposable
 
     private static Outlet[] OutletsOf(string machine) => machine == "n3" ? [new Outlet(Strip, 3), new Outlet(SecondStrip, 3)] : [new Outlet(Strip, int.Parse(machine[1..], null))];
 
-    /// <summary>As the manual writes it.</summary>
+    /// <summary>Returns a node's <c>fence</c> setting, in the form that the manual uses.</summary>
     private static string Fence(string machine, string more = "") =>
         $", fence: [[{string.Join(", ", OutletsOf(machine).Select(outlet => $"{{ agent: fence_apc, ip: {outlet.Device}, plug: {outlet.Plug}, username: ha, secret_file: apc.secret{more} }}"))}]]";
 

@@ -2,16 +2,16 @@ using System.Text.Json;
 
 namespace Membership.EndToEnd.Diagnosis;
 
-/// <summary>A problem as <c>mbr status --json</c> has it.</summary>
+/// <summary>A problem as reported by <c>mbr status --json</c>.</summary>
 internal sealed record Problem(string Id, string Level, string Text, string Command, string On);
 
-/// <summary>What an operator sees who types <c>mbr status</c>, and the same for scripts.</summary>
-/// <param name="Text">The screen.</param>
-/// <param name="State">healthy, degraded or no-quorum; empty where no daemon answers.</param>
-/// <param name="Problems">What is wrong.</param>
+/// <summary>The output of <c>mbr status</c> on one host, both as text for operators and as parsed JSON.</summary>
+/// <param name="Text">The human-readable output.</param>
+/// <param name="State">The cluster state: healthy, degraded or no-quorum. Empty if the daemon does not respond.</param>
+/// <param name="Problems">The problems in the JSON output.</param>
 internal sealed record FirstScreen(string Text, string State, IReadOnlyList<Problem> Problems)
 {
-    /// <summary>Reads it on a machine.</summary>
+    /// <summary>Runs <c>mbr status</c> and <c>mbr status --json</c> on a host.</summary>
     public static FirstScreen Of(BootedMachines machines, string machine)
     {
         var (_, text, error) = machines.Execute(machine, "mbr status");
@@ -23,10 +23,10 @@ internal sealed record FirstScreen(string Text, string State, IReadOnlyList<Prob
         return new FirstScreen(text + error, Word(json.RootElement, "state"), [.. problems]);
     }
 
-    /// <summary>The problem whose sentence has all these words, and is on the screen with its command; null: there is none.</summary>
+    /// <summary>Returns the first problem that contains all keywords and appears in the text output with its command, or null if there is none.</summary>
     public Problem? Naming(string[] words) => Problems.FirstOrDefault(problem => Has(problem, words) && Text.Contains(problem.Text, StringComparison.Ordinal) && Text.Contains(problem.Command, StringComparison.Ordinal));
 
-    /// <summary>A problem has these words, on the screen or only for scripts.</summary>
+    /// <summary>Returns true if any problem contains all keywords, even if it appears only in the JSON output.</summary>
     public bool Says(string[] words) => Problems.Any(problem => Has(problem, words));
 
     /// <inheritdoc/>

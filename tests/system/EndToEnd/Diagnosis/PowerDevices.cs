@@ -5,13 +5,13 @@ using Membership.Namespaces;
 
 namespace Membership.EndToEnd.Diagnosis;
 
-/// <summary>Where a machine gets its power from.</summary>
-/// <param name="Device">Address of a power strip or a management board.</param>
-/// <param name="Plug">One of it.</param>
+/// <summary>A power outlet that supplies a host.</summary>
+/// <param name="Device">The address of a PDU or a BMC.</param>
+/// <param name="Plug">The plug number on that device.</param>
 internal sealed record Outlet(string Device, int Plug);
 
-/// <summary>Devices between the wall and the machines of a cluster. The agents of the manual speak to them, and what one switches off has really ended before the agent has an answer.</summary>
-/// <remarks>A machine with two outlets runs while one of them gives power.</remarks>
+/// <summary>Fake fence devices that power the simulated hosts, controlled through the agent names that the manual uses. A host's processes are dead before the agent gets its response.</summary>
+/// <remarks>A host with two outlets keeps running as long as one of them is on.</remarks>
 internal sealed class PowerDevices : IAsyncDisposable
 {
     private const UnixFileMode Secret = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -21,14 +21,14 @@ internal sealed class PowerDevices : IAsyncDisposable
     private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly CancellationTokenSource _ends = new();
     private readonly ConcurrentBag<Task> _boots = [];
-    private readonly Dictionary<string, HashSet<Outlet>> _giving = [];   // for each machine, the outlets that have power; only the serving loop looks at it
+    private readonly Dictionary<string, HashSet<Outlet>> _giving = [];   // The powered outlets of each host. Only the serving loop accesses this.
     private readonly BootedMachines _machines;
     private readonly Task _serving;
 
-    /// <param name="machines">Have no power yet.</param>
-    /// <param name="outlets">Those of each.</param>
-    /// <param name="agent">How the cluster's file calls the program that speaks to them.</param>
-    /// <param name="secretFile">What it calls the file with their password.</param>
+    /// <param name="machines">The hosts, which must not have booted yet.</param>
+    /// <param name="outlets">The outlets of each host.</param>
+    /// <param name="agent">The name of the fence agent in the cluster configuration.</param>
+    /// <param name="secretFile">The name of the devices' password file in the cluster configuration.</param>
     public PowerDevices(BootedMachines machines, IReadOnlyDictionary<string, Outlet[]> outlets, string agent, string secretFile)
     {
         _machines = machines;
@@ -48,12 +48,12 @@ internal sealed class PowerDevices : IAsyncDisposable
             foreach (var outlet in outlets[machine]) PlugIn(machine, outlet);
         }
 
-        _serving = Task.Run(ServeAsync);   // off the test's synchronization context, whose threads block while commands run
+        _serving = Task.Run(ServeAsync);   // Avoids the test's synchronization context, whose threads block while commands run.
     }
 
     private string HooksCall => Path.Combine(_folder, "test");
 
-    /// <summary>A real agent knows its device by the address; the stand-in is told a folder too, and needs a plug also for a board that has one machine.</summary>
+    /// <summary>A wrapper that makes the fake agent look like a real one. It derives the state directory from the address, and adds a default plug for a BMC.</summary>
     private string Agent => $$"""
         #!/bin/bash
         agent={{Path.Combine(DaemonProgram.RepositoryRoot, "tests/support/StandIns/fence_standin")}}
@@ -66,13 +66,13 @@ internal sealed class PowerDevices : IAsyncDisposable
 
         """;
 
-    /// <summary>A device does something that it should not: the README of the stand-in has the words.</summary>
+    /// <summary>Writes a control file of a device, for example to make it misbehave. tests/support/StandIns/README.md lists the files.</summary>
     public void Behaves(string device, string how, string text = "") => File.WriteAllText(Path.Combine(_folder, device, how), text);
 
-    /// <summary>It no longer does.</summary>
+    /// <summary>Deletes a control file of a device, which ends that behaviour.</summary>
     public void BehavesAgain(string device, string how) => File.Delete(Path.Combine(_folder, device, how));
 
-    /// <summary>What a device was asked to do, in order, like <c>off 1</c>.</summary>
+    /// <summary>Returns the requests that a device has received, in order, for example <c>off 1</c>.</summary>
     public IReadOnlyList<string> Asked(string device) => Path.Combine(_folder, device, "log") is var log && File.Exists(log) ? File.ReadAllLines(log) : [];
 
     /// <inheritdoc/>
@@ -80,7 +80,7 @@ internal sealed class PowerDevices : IAsyncDisposable
     {
         await _ends.CancelAsync();
         await _serving;
-        await Task.WhenAll(_boots);   // a machine that did not start fails the test
+        await Task.WhenAll(_boots);   // Fails the test if a host failed to boot.
         _socket.Dispose();
         _ends.Dispose();
         Directory.Delete(_folder, recursive: true);
@@ -112,7 +112,7 @@ internal sealed class PowerDevices : IAsyncDisposable
             {
                 using var hook = new NetworkStream(await _socket.AcceptAsync(_ends.Token), ownsSocket: true);
                 using var reader = new StreamReader(hook, Encoding.ASCII, leaveOpen: true);
-                if (await reader.ReadLineAsync(_ends.Token) is not { } asked) continue;   // it was ended before it spoke
+                if (await reader.ReadLineAsync(_ends.Token) is not { } asked) continue;   // The hook was killed before it sent its request.
                 var words = asked.Split(' ');
                 await SwitchAsync(words[0], new Outlet(words[1], int.Parse(words[2], null)), isOn: words[3] == "on");
                 await AnswerAsync(hook);
@@ -142,7 +142,7 @@ internal sealed class PowerDevices : IAsyncDisposable
         }
         catch (IOException)
         {
-            // Whoever asked was ended meanwhile; what it wanted is done.
+            // The hook was killed meanwhile. Its request has already been carried out.
         }
     }
 }

@@ -6,7 +6,7 @@ using Membership.Namespaces;
 
 namespace Membership.EndToEnd.Diagnosis;
 
-/// <summary>Whoever uses the service: asks it ten times a second and remembers who answered last, and how long nobody did.</summary>
+/// <summary>A client that polls the service every 100 ms, and tracks which host responded last and the longest downtime.</summary>
 internal sealed class ServiceClient : IAsyncDisposable
 {
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(100);
@@ -20,14 +20,14 @@ internal sealed class ServiceClient : IAsyncDisposable
     private (string Name, long At) _last = ("", Stopwatch.GetTimestamp());
     private TimeSpan _longest;
 
-    /// <summary>Begins to ask.</summary>
+    /// <summary>Starts polling immediately.</summary>
     public ServiceClient(VirtualNetwork network, IPEndPoint service)
     {
         (_network, _service) = (network, service);
         _asking = Task.Run(AskAsync);
     }
 
-    /// <summary>Which machine answers; null: none has for a while.</summary>
+    /// <summary>The name of the host that is serving requests, or null if there was no response within the last second.</summary>
     public string? Answers
     {
         get
@@ -36,7 +36,7 @@ internal sealed class ServiceClient : IAsyncDisposable
         }
     }
 
-    /// <summary>The longest silence since the last call.</summary>
+    /// <summary>Returns the longest gap between two responses since the previous call, and resets it.</summary>
     public TimeSpan TakeLongestSilence()
     {
         lock (_lock)
@@ -73,7 +73,7 @@ internal sealed class ServiceClient : IAsyncDisposable
         }
     }
 
-    /// <summary>The name of the machine that answers; null: nobody does in time.</summary>
+    /// <summary>Sends one request. Returns the name of the responding host, or null on a timeout or connection error.</summary>
     private async Task<string?> AnswerAsync()
     {
         using var socket = _network.OpenSocket(VirtualNetwork.StrangerFirst, SocketType.Stream, ProtocolType.Tcp);

@@ -1,35 +1,35 @@
 namespace Membership.EndToEnd.Diagnosis;
 
-/// <summary>One way to break a running cluster, and what its operator must find on the first screen.</summary>
-/// <param name="Name">What is broken; one of a kind.</param>
-/// <param name="Break">Breaks it.</param>
-/// <param name="Told">Words of the one sentence that names cause and machine.</param>
+/// <summary>A fault to inject into a running cluster, with the problem that <c>mbr status</c> must report and the steps to repair it.</summary>
+/// <param name="Name">A unique description of the fault.</param>
+/// <param name="Break">Injects the fault.</param>
+/// <param name="Told">The keywords that a single problem text must contain to identify the cause and the node.</param>
 internal sealed record Way(string Name, Func<BootedMachines, Task> Break, params string[] Told)
 {
-    /// <summary>On whose screen it must stand: an operator looks at the machine that he reaches.</summary>
+    /// <summary>The node on which <c>mbr status</c> must show the problem. It stands for a node that the operator can still reach.</summary>
     public string SeenOn { get; init; } = "n2";
 
-    /// <summary>What no command can do: to plug in a cable, to make room on a disk. Done before the named command; null: that command is enough.</summary>
+    /// <summary>A repair that the suggested command cannot do, such as reconnecting a cable or freeing disk space. It runs first. Null if the command is enough.</summary>
     public Func<BootedMachines, Task>? Hands { get; init; }
 
-    /// <summary>After the hands the named command is needed too.</summary>
+    /// <summary>True if the suggested command must also run after the manual repair.</summary>
     public bool IsCommandNeeded { get; init; }
 
-    /// <summary>What is left to do when the command has mended what it can: a machine that stays off while its services run elsewhere.</summary>
+    /// <summary>A final step after the problem has disappeared, such as booting a host that stayed off while its services moved.</summary>
     public Func<BootedMachines, Task>? Later { get; init; }
 
-    /// <summary>The service falls silent and comes back before anybody has read the screen.</summary>
+    /// <summary>True if the service goes down and recovers automatically, before an operator could read the status.</summary>
     public bool MendsItself { get; init; }
 
-    /// <summary>The service cannot be there while this lasts.</summary>
+    /// <summary>True if the service is expected to be down while the fault lasts.</summary>
     public bool IsOutage { get; init; }
 
-    /// <summary>Typed on a machine.</summary>
+    /// <summary>Returns a step that runs a shell command on a host.</summary>
     public static Func<BootedMachines, Task> Typed(string machine, string line) => machines => Task.Run(() => machines.Type(machine, line));
 
-    /// <summary>A machine loses its power.</summary>
+    /// <summary>Returns a step that cuts a host's power.</summary>
     public static Func<BootedMachines, Task> Off(string machine) => machines => machines.PowerOffAsync(machine);
 
-    /// <summary>Somebody switches it on.</summary>
+    /// <summary>Returns a step that powers a host on.</summary>
     public static Func<BootedMachines, Task> On(string machine) => machines => machines.BootAsync(machine);
 }

@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd.Diagnosis;
 
-/// <summary>What an operator learns from the first screen when something is broken, and what it takes to mend it.</summary>
+/// <summary>Tests that <c>mbr status</c> diagnoses each injected fault, and that its advice repairs the fault.</summary>
 public sealed class WaysTests(ITestOutputHelper output)
 {
     private const string Tools = "perl nsenter unshare systemctl";
