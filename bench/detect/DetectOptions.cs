@@ -2,15 +2,15 @@ using System.Globalization;
 
 namespace Membership.Bench.Detect;
 
-/// <summary>What to measure.</summary>
-/// <param name="Runs">Repetitions of each failure.</param>
-/// <param name="Look">How long a fault that must change nothing lasts.</param>
-/// <param name="Only">Names in <see cref="Measurements.All"/>.</param>
-/// <param name="Nodes">Cluster size.</param>
-/// <param name="Timing">Profile.</param>
+/// <summary>The command-line options of the failure detection benchmark.</summary>
+/// <param name="Runs">How many times each failure is repeated.</param>
+/// <param name="Look">How long to observe the cluster under a fault that must not cause a view change.</param>
+/// <param name="Only">The measurements to run, as keys of <see cref="Measurements.All"/>.</param>
+/// <param name="Nodes">The number of nodes in the cluster.</param>
+/// <param name="Timing">The timing profile of the daemons.</param>
 internal sealed record DetectOptions(int Runs, TimeSpan Look, IReadOnlyList<string> Only, int Nodes, string Timing)
 {
-    /// <summary>Reads the command line; null when it is wrong.</summary>
+    /// <summary>Parses the command line. Returns null if it is invalid.</summary>
     public static DetectOptions? Parse(string[] arguments)
     {
         var options = new DetectOptions(50, TimeSpan.FromSeconds(60), [.. Measurements.All.Keys], 5, "lan");

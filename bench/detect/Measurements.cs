@@ -3,7 +3,7 @@ using Membership.Namespaces;
 
 namespace Membership.Bench.Detect;
 
-/// <summary>The measurements by name. Times are taken on the machine's one monotonic clock: from the fault to the installation of the view, by the daemons' own stamps.</summary>
+/// <summary>The failure detection measurements. Each time runs from the fault to the daemon's own timestamp of the view installation. All processes share the host's monotonic clock.</summary>
 internal static class Measurements
 {
     public const int LoadPerSecond = 300;
@@ -14,11 +14,11 @@ internal static class Measurements
     private static readonly TimeSpan RejoinLimit = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan PauseLength = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>A node whose memberships keep ending within 5 s is held out on purpose; runs of this measurement shall not look like that.</summary>
+    /// <summary>The pause between runs. The cluster holds down a node that repeatedly drops out within 5 s of joining (flapping), and the runs must not trigger that.</summary>
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(5.5);
     private static readonly TimeSpan SettleLimit = TimeSpan.FromSeconds(6);
 
-    /// <summary>In the order of the table.</summary>
+    /// <summary>All measurements by name, in the order of the result table.</summary>
     public static IReadOnlyDictionary<string, Func<DetectOptions, IAsyncEnumerable<Row>>> All { get; } =
         new Dictionary<string, Func<DetectOptions, IAsyncEnumerable<Row>>>
         {
@@ -28,8 +28,8 @@ internal static class Measurements
             ["restart"] = RestartAllAsync,
             ["loss"] = LossAsync,
             ["pauses"] = PausesAsync,
-            ["one-way"] = options => SettleAsync("one-way cut", options, network => network.Deafen(2, towards: 1)),
-            ["mesh"] = options => SettleAsync("one pair of three cut", options, network => network.Separate(1, 2)),
+            ["one-way"] = options => SettleAsync("one-way link failure", options, network => network.Deafen(2, towards: 1)),
+            ["mesh"] = options => SettleAsync("link failure between two of three nodes", options, network => network.Separate(1, 2)),
         };
 
     private static async IAsyncEnumerable<Row> KillAsync(DetectOptions options)
@@ -54,8 +54,8 @@ internal static class Measurements
             await cluster.OneViewAsync(RejoinLimit);
         }
 
-        yield return Row.OfTimes("SIGKILL: view at all survivors", killed, TimeSpan.FromSeconds(0.2));
-        yield return Row.OfTimes("start after SIGKILL: member again (with the start of the process)", back, TimeSpan.FromSeconds(3));
+        yield return Row.OfTimes("SIGKILL: new view on all survivors", killed, TimeSpan.FromSeconds(0.2));
+        yield return Row.OfTimes("restart after SIGKILL: node has rejoined (including process startup)", back, TimeSpan.FromSeconds(3));
     }
 
     private static async IAsyncEnumerable<Row> CutAsync(DetectOptions options)
@@ -83,9 +83,9 @@ internal static class Measurements
             await Task.Delay(Rest);
         }
 
-        yield return Row.OfTimes("both cables of a node pulled: view at all others", cut, TimeSpan.FromSeconds(1));
-        yield return Row.OfTimes("the same: view of the node alone", alone, TimeSpan.FromSeconds(1));
-        yield return Row.OfTimes("cables plugged in: one view at all", healed, TimeSpan.FromSeconds(1.5));
+        yield return Row.OfTimes("both links of a node unplugged: new view on all other nodes", cut, TimeSpan.FromSeconds(1));
+        yield return Row.OfTimes("both links of a node unplugged: new view on the isolated node", alone, TimeSpan.FromSeconds(1));
+        yield return Row.OfTimes("links reconnected: common view on all nodes", healed, TimeSpan.FromSeconds(1.5));
     }
 
     private static async IAsyncEnumerable<Row> StopAsync(DetectOptions options)
@@ -108,7 +108,7 @@ internal static class Measurements
             await cluster.OneViewAsync(RejoinLimit);
         }
 
-        yield return Row.OfTimes("SIGTERM: view at all others", stopped, TimeSpan.FromSeconds(0.3));
+        yield return Row.OfTimes("SIGTERM: new view on all other nodes", stopped, TimeSpan.FromSeconds(0.3));
     }
 
     private static async IAsyncEnumerable<Row> RestartAllAsync(DetectOptions options)
@@ -125,7 +125,7 @@ internal static class Measurements
             times.Add(Stopwatch.GetElapsedTime(at));
         }
 
-        yield return Row.OfTimes("all killed and started: one view at all (with the start of the processes)", times, TimeSpan.FromSeconds(5));
+        yield return Row.OfTimes("all daemons killed and restarted: common view on all nodes (including process startup)", times, TimeSpan.FromSeconds(5));
     }
 
     private static async IAsyncEnumerable<Row> LossAsync(DetectOptions options)
@@ -133,7 +133,7 @@ internal static class Measurements
         await using var cluster = await NamespaceCluster.StartAsync(Plan(options));
         foreach (var node in cluster.Nodes) cluster.Network.Lose(node.Id, percent: 10);
 
-        yield return await LookAsync("10 % loss at every node", cluster, options.Look, () => Task.Delay(options.Look));
+        yield return await LookAsync("10 % packet loss on every node", cluster, options.Look, () => Task.Delay(options.Look));
     }
 
     private static async IAsyncEnumerable<Row> PausesAsync(DetectOptions options)
@@ -141,7 +141,7 @@ internal static class Measurements
         await using var cluster = await NamespaceCluster.StartAsync(Plan(options));
         var random = new Random(Seed);
 
-        yield return await LookAsync("300 ms pauses (SIGSTOP) at random nodes", cluster, options.Look, async () =>
+        yield return await LookAsync("300 ms pauses (SIGSTOP) of random nodes", cluster, options.Look, async () =>
         {
             var started = Stopwatch.GetTimestamp();
             while (Stopwatch.GetElapsedTime(started) < options.Look)
@@ -169,7 +169,7 @@ internal static class Measurements
         await Task.Delay(options.Look);
 
         var after = views.Count - before;
-        yield return Row.OfLook($"{what}: settled after, further views after 6 s", $"{options.Look.TotalSeconds:0} s", $"{settled.TotalSeconds:0.00} s, {after}", "<= 6 s, 0", settled <= SettleLimit && after == 0);
+        yield return Row.OfLook($"{what}: time until stable, view changes after 6 s", $"{options.Look.TotalSeconds:0} s", $"{settled.TotalSeconds:0.00} s, {after}", "<= 6 s, 0", settled <= SettleLimit && after == 0);
     }
 
     private static async Task<Row> LookAsync(string what, NamespaceCluster cluster, TimeSpan look, Func<Task> fault)

@@ -1,8 +1,8 @@
-// How fast a cluster of real daemons notices failures, and what it does not mistake for one. Writes a markdown table.
+// Measures how fast a cluster of real daemons detects failures, and checks that packet loss and short pauses cause no false detections. Prints a Markdown table.
 //
 //   dotnet run -c Release --project bench/detect -- [--runs 50] [--look 60] [--only kill,cut,...] [--nodes 5] [--timing lan]
 //
-// Each node has two links. Two nodes send 300 messages/s of 300 bytes all the time. Needs root, iproute2 and nftables.
+// Each node has two links. Two nodes continuously send 300 messages/s of 300 bytes. Requires root, iproute2 and nftables.
 using Membership.Bench.Detect;
 using Membership.Namespaces;
 
@@ -21,7 +21,7 @@ if (options is null)
 
 Console.WriteLine($"{options.Nodes} nodes, two links each, profile {options.Timing}, load 2 x {Measurements.LoadPerSecond} messages/s of {Measurements.LoadBytes} bytes, {Environment.ProcessorCount} cores, {options.Runs} runs");
 Console.WriteLine();
-Console.WriteLine("| what | runs | p50 | p99 | max | target | |");
+Console.WriteLine("| measurement | runs | p50 | p99 | max | target | |");
 Console.WriteLine("| --- | --- | --- | --- | --- | --- | --- |");
 var failed = 0;
 foreach (var name in options.Only)
@@ -36,7 +36,7 @@ foreach (var name in options.Only)
     }
     catch (Exception e)
     {
-        Console.WriteLine($"| {name} | | | | | | broke off: {e.Message.ReplaceLineEndings(" ")} |");
+        Console.WriteLine($"| {name} | | | | | | aborted: {e.Message.ReplaceLineEndings(" ")} |");
         failed++;
     }
 }

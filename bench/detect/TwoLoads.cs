@@ -2,7 +2,7 @@ using Membership.Namespaces;
 
 namespace Membership.Bench.Detect;
 
-/// <summary>Messages through the first and the last of some nodes.</summary>
+/// <summary>Generates background message load through the first and the last of the given nodes.</summary>
 internal sealed class TwoLoads(IReadOnlyList<ClusterNode> nodes) : IAsyncDisposable
 {
     private readonly RingLoad _first = new(nodes[0], Measurements.LoadPerSecond, Measurements.LoadBytes);

@@ -2,7 +2,7 @@ using Membership.Namespaces;
 
 namespace Membership.Bench.Detect;
 
-/// <summary>The views of some nodes as they install them.</summary>
+/// <summary>Records the views that the given nodes install.</summary>
 internal sealed class ViewWatch : IAsyncDisposable
 {
     private readonly IReadOnlyList<RingRecorder> _recorders;
@@ -12,11 +12,11 @@ internal sealed class ViewWatch : IAsyncDisposable
     public static async Task<ViewWatch> StartAsync(NamespaceCluster cluster, IReadOnlyList<ClusterNode> nodes) =>
         new(await cluster.RecordViewsAsync(nodes));
 
-    /// <summary>Views of all watched nodes so far, transitional ones not counted.</summary>
+    /// <summary>The total number of regular views that the watched nodes have installed so far. Transitional views are not counted.</summary>
     public int Count => _recorders.Sum(recorder => recorder.RegularViews.Count);
 
-    /// <summary>Time from a moment to the installation of the view of exactly these members, at the last of those of them that are watched.</summary>
-    /// <param name="since">A timestamp of the machine's monotonic clock, in nanoseconds.</param>
+    /// <summary>Waits until every watched node among <paramref name="members"/> has installed a view of exactly those members. Returns the time from <paramref name="since"/> to the last installation.</summary>
+    /// <param name="since">A timestamp of the host's monotonic clock, in nanoseconds.</param>
     public async Task<TimeSpan> FirstAsync(long since, IReadOnlyList<ClusterNode> members, TimeSpan limit)
     {
         var wanted = members.Select(node => (uint)node.Id).Order().ToArray();

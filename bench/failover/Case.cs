@@ -4,29 +4,29 @@ using Membership.Bench.Failover.Systems;
 
 namespace Membership.Bench.Failover;
 
-/// <summary>One cell of the table: a system and what happens to it, several times.</summary>
-/// <param name="System">The column.</param>
-/// <param name="Measured">The same system on the machines of the row.</param>
-/// <param name="Failure">The row.</param>
+/// <summary>One cell of the result table: one failover system under one kind of failure, measured over several rounds.</summary>
+/// <param name="System">The system that the table column is named after.</param>
+/// <param name="Measured">That system, configured for the setup that the failure requires.</param>
+/// <param name="Failure">The failure that the table row is named after.</param>
 internal sealed record Case(FailoverSystem System, FailoverSystem Measured, Failure Failure)
 {
-    /// <summary>A test bed in which something went wrong is replaced; after so many the case is given up.</summary>
+    /// <summary>The maximum number of test beds per case. A test bed is replaced after an error, and the case is abandoned at this limit.</summary>
     private const int BedsMax = 3;
 
     private readonly List<Outcome> _outcomes = [];
     private readonly List<string> _problems = [];
 
-    /// <summary>One for each round that could be measured.</summary>
+    /// <summary>The results of the rounds that were measured successfully.</summary>
     public IReadOnlyList<Outcome> Outcomes => _outcomes;
 
-    /// <summary>What kept a round from being measured.</summary>
+    /// <summary>The errors that prevented rounds from being measured.</summary>
     public IReadOnlyList<string> Problems => _problems;
 
-    /// <summary>With the start of the system and all repairs.</summary>
+    /// <summary>The total duration of the case, including system startup and the recovery after each round.</summary>
     public TimeSpan Took { get; private set; }
 
     /// <summary>Measures all rounds.</summary>
-    /// <exception cref="OperationCanceledException">It was interrupted; nothing is left behind.</exception>
+    /// <exception cref="OperationCanceledException">The measurement was canceled. The test bed has been removed.</exception>
     public async Task MeasureAsync(FailoverOptions options, CancellationToken cancellationToken)
     {
         var started = Stopwatch.GetTimestamp();
@@ -58,7 +58,7 @@ internal sealed record Case(FailoverSystem System, FailoverSystem Measured, Fail
             {
                 var outcome = await Failure.RunAsync(round);
                 _outcomes.Add(outcome);
-                Say($"{_outcomes.Count}/{options.Rounds}: {outcome.Time.TotalSeconds:0.000} s, two owners {outcome.TwoOwners.TotalSeconds:0.000} s, {outcome.Lost} pings lost");
+                Say($"{_outcomes.Count}/{options.Rounds}: {outcome.Time.TotalSeconds:0.000} s, split brain {outcome.TwoOwners.TotalSeconds:0.000} s, {outcome.Lost} pings lost");
             }
         }
         finally

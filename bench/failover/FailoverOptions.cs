@@ -4,14 +4,14 @@ using Membership.Bench.Failover.Systems;
 
 namespace Membership.Bench.Failover;
 
-/// <summary>What to measure.</summary>
-/// <param name="Systems">Columns.</param>
-/// <param name="Failures">Rows.</param>
-/// <param name="Rounds">Repetitions of each case.</param>
-/// <param name="Parallel">Cases measured side by side, each in a test bed of its own.</param>
-/// <param name="Json">Print JSON instead of a table.</param>
-/// <param name="Logs">Folder for the logs of all machines; null: they are removed.</param>
-/// <param name="Before">A clone with an older build to compare this one with; null: the systems are compared.</param>
+/// <summary>The command-line options of the failover benchmark.</summary>
+/// <param name="Systems">The systems to measure, one table column each.</param>
+/// <param name="Failures">The failures to inject, one table row each.</param>
+/// <param name="Rounds">How many times each case is repeated.</param>
+/// <param name="Parallel">How many cases run in parallel, each in its own test bed.</param>
+/// <param name="Json">Whether to print JSON instead of a table.</param>
+/// <param name="Logs">The directory in which to keep the logs of all machines, or null to discard them.</param>
+/// <param name="Before">A clone that holds an older build to compare this build with, or null to compare the systems with each other.</param>
 internal sealed record FailoverOptions(IReadOnlyList<FailoverSystem> Systems, IReadOnlyList<Failure> Failures, int Rounds, int Parallel, bool Json, string? Logs, string? Before)
 {
     private const int RoundsMax = 1000, ParallelMax = 16;
@@ -24,7 +24,7 @@ internal sealed record FailoverOptions(IReadOnlyList<FailoverSystem> Systems, IR
           rows: {string.Join(", ", Failure.All.Select(failure => failure.Name))}
         """;
 
-    /// <summary>Reads the command line; null when it is wrong.</summary>
+    /// <summary>Parses the command line. Returns null if it is invalid.</summary>
     public static FailoverOptions? Parse(string[] arguments)
     {
         var isComparison = arguments.Contains("--before");
@@ -57,7 +57,7 @@ internal sealed record FailoverOptions(IReadOnlyList<FailoverSystem> Systems, IR
         return isComparison && (options.Json || options.Parallel > 1 || options.Systems.Any(system => system is not MembershipSystem)) ? null : options;
     }
 
-    /// <summary>Those that are named, in the order of the table; null when a name is unknown.</summary>
+    /// <summary>Returns the items named in a comma-separated list, in table order, or null if a name is unknown.</summary>
     private static IReadOnlyList<T>? Choose<T>(string names, IReadOnlyList<T> all, Func<T, string> nameOf)
     {
         var wanted = names.Split(',');

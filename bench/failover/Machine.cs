@@ -5,12 +5,12 @@ using Membership.Namespaces;
 
 namespace Membership.Bench.Failover;
 
-/// <summary>One machine: a network of its own, and when it is switched on also processes, mounts and a name of its own.</summary>
-/// <remarks>Its first process is a shell that starts what shall run and then only waits; when that one is killed, the kernel ends everything on the machine at once.</remarks>
+/// <summary>An emulated machine. It always has its own network namespace, and while powered on also its own process, mount and hostname namespaces.</summary>
+/// <remarks>The machine's init process is a shell that starts the services and then sleeps. When that shell is killed, the kernel kills all processes of the machine at once.</remarks>
 internal sealed class Machine : IDisposable
 {
     /// <summary>
-    /// The system's folders that some programs insist on are copies that outlive a loss of power, as a disk does; /run and shared memory are new at each start.
+    /// The init script. System directories that some programs have hard-coded are replaced with per-machine copies, which survive a power loss like a disk. /run and shared memory are empty at each boot.
     /// </summary>
     private const string SwitchOn = """
         mount --make-rprivate /
@@ -30,7 +30,7 @@ internal sealed class Machine : IDisposable
         while :; do sleep 3600; done
         """;
 
-    /// <summary>What the stand-in of a power device (tests/support/StandIns) says of the machine.</summary>
+    /// <summary>The file from which the fake fence device (tests/support/StandIns) reads the machine's power state.</summary>
     private const string PowerFile = "/power.1";
 
     private readonly TestBed _bed;
@@ -43,21 +43,21 @@ internal sealed class Machine : IDisposable
         Card = NetworkCard.Number(new NetworkCard(bed.Network.Namespace(host), "l0").Address);
     }
 
-    /// <summary>Number in the network, from 1.</summary>
+    /// <summary>The machine's host number in the virtual network, starting at 1.</summary>
     public int Host { get; }
 
     public string Name => $"n{Host}";
 
-    /// <summary>Its disk.</summary>
+    /// <summary>The directory that serves as the machine's disk.</summary>
     public string Folder { get; }
 
-    /// <summary>Ethernet address of its network card.</summary>
+    /// <summary>The MAC address of the machine's network interface.</summary>
     public ulong Card { get; }
 
-    /// <summary>When it was switched on last.</summary>
+    /// <summary>The <see cref="Stopwatch"/> timestamp of the last power-on.</summary>
     public long OnSince { get; private set; }
 
-    /// <summary>Writes a file to its disk.</summary>
+    /// <summary>Writes a file to the machine's disk.</summary>
     public void Write(string path, string text, UnixFileMode mode = UnixFileMode.UserRead | UnixFileMode.UserWrite)
     {
         var full = Folder + path;
@@ -66,13 +66,13 @@ internal sealed class Machine : IDisposable
         File.SetUnixFileMode(full, mode);
     }
 
-    /// <summary>Switches it on: runs <paramref name="boot"/>, lines of a shell that start programs in the background.</summary>
+    /// <summary>Powers the machine on and runs <paramref name="boot"/>, a shell script that starts the services in the background.</summary>
     public void On(string boot)
     {
         Write("/boot", boot + "\n");
         _bed.Network.SetCables(Host, plugged: true);
         var start = new ProcessStartInfo("sh") { RedirectStandardInput = true };
-        // Some of these programs restart a machine that they take for broken, or set its clock: here that would be the real one.
+        // Drop CAP_SYS_BOOT and CAP_SYS_TIME. Some of these programs reboot a machine that they consider broken, or set its clock, and that would hit the real host.
         string[] arguments =
         [
             "-c", $"exec \"$@\" > '{Folder}/console' 2>&1", "sh",
@@ -82,27 +82,27 @@ internal sealed class Machine : IDisposable
         ];
         foreach (var argument in arguments) start.ArgumentList.Add(argument);
         Write(PowerFile, "on\n");
-        _power = Process.Start(start) ?? throw new CommandFailedException("sh cannot be started");
+        _power = Process.Start(start) ?? throw new CommandFailedException("cannot start sh");
         OnSince = Stopwatch.GetTimestamp();
     }
 
-    /// <summary>Its power is gone: the cable first, for a process that is merely killed closes its connections, then everything that runs there.</summary>
+    /// <summary>Emulates a power loss: disconnects the network, then kills all processes. In the opposite order, peers would see the killed processes close their connections.</summary>
     public void Off()
     {
         _bed.Network.SetCables(Host, plugged: false);
         Dispose();
         Write(PowerFile, "off\n");
-        // The namespace lives on, but no kernel remembers its addresses and packet filters after that.
+        // The network namespace survives, so clear the addresses and packet filters that a real power loss would erase.
         Command.Run("ip", "-n", _bed.Network.Namespace(Host), "-4", "address", "flush", "dev", "l0");
         Command.Run("ip", "netns", "exec", _bed.Network.Namespace(Host), "nft", "flush", "ruleset");
     }
 
-    /// <summary>Runs a line of a shell on it and returns what was printed, whatever the exit code.</summary>
+    /// <summary>Runs a shell command on the machine and returns its output, regardless of the exit code.</summary>
     public string Run(string line) => First is { } first
         ? Command.Execute("nsenter", "--target", $"{first}", "--mount", "--pid", "--uts", "--ipc", "--net", "sh", "-c", line).Output
         : "";
 
-    /// <summary>Processes that belong to no start of the machine itself, or only those of one name.</summary>
+    /// <summary>Returns the ids of the machine's processes, except those that emulate the machine itself. If a name is given, returns only processes with that name.</summary>
     public IReadOnlyList<int> Processes(string? name = null)
     {
         string[] own = ["sleep", "unshare"];
@@ -112,7 +112,7 @@ internal sealed class Machine : IDisposable
             .Where(id => id != first && NameOf(id) is { } found && (name is null ? !own.Contains(found) : found == name))];
     }
 
-    /// <summary>Ends everything on it.</summary>
+    /// <summary>Kills all processes of the machine.</summary>
     public void Dispose()
     {
         if (_power is null) return;
@@ -123,7 +123,7 @@ internal sealed class Machine : IDisposable
         _power = null;
     }
 
-    /// <summary>The first process of the machine, as the machine around it counts.</summary>
+    /// <summary>The id of the machine's init process, in the PID namespace of the real host.</summary>
     private int? First => _power is not null && Read($"/proc/{_power.Id}/task/{_power.Id}/children") is { Length: > 0 } child
         ? int.Parse(child.Split(' ')[0], CultureInfo.InvariantCulture)
         : null;
@@ -138,7 +138,7 @@ internal sealed class Machine : IDisposable
         }
         catch (IOException)
         {
-            return null;   // the process has ended
+            return null;   // The process has exited.
         }
     }
 }

@@ -1,9 +1,9 @@
-// How soon an address answers again when a machine fails, and whether two machines ever answer for it: Membership beside keepalived, ucarp, heartbeat and pacemaker, in one run.
+// Measures how soon a virtual IP responds again after a node fails, and whether two nodes ever respond for it (split brain). Compares Membership with keepalived, ucarp, heartbeat and Pacemaker in one run.
 //
 //   dotnet run -c Release --project bench/failover -- [--rounds 10] [--systems A,B] [--rows X,Y] [--parallel 4] [--json] [--logs DIR]
-//   dotnet run -c Release --project bench/failover -- --before DIR [--rounds 11] [--systems A,B] [--rows X,Y] [--logs DIR]     whether this build is slower than that of another clone
+//   dotnet run -c Release --project bench/failover -- --before DIR [--rounds 11] [--systems A,B] [--rows X,Y] [--logs DIR]     checks whether this build is slower than the build in another clone
 //
-// Writes a Markdown table; progress goes to standard error. Needs root, iproute2, nftables and the programs that are measured.
+// Prints a Markdown table. Progress goes to standard error. Requires root, iproute2, nftables and the systems being measured.
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Membership.Bench.Builds;
@@ -29,7 +29,7 @@ if (Requirements.Missing("unshare", "nsenter", "setpriv") is { } missing)
 var packages = options.Systems.SelectMany(system => system.Needs).Where(need => !File.Exists(need.File)).Select(need => need.Package).Distinct().ToArray();
 if (packages.Length > 0)
 {
-    Console.Error.WriteLine($"failover: not installed: apt-get install --no-install-recommends {string.Join(' ', packages)} (or choose others with --systems)");
+    Console.Error.WriteLine($"failover: packages are missing. Run: apt-get install --no-install-recommends {string.Join(' ', packages)} (or select other systems with --systems)");
     return Missing;
 }
 
@@ -37,9 +37,9 @@ using var interrupted = new CancellationTokenSource();
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Interrupt);
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt);
 
-// Test beds wait for programs on threads of the pool, and none shall wait for another's.
+// Test beds block thread pool threads while they wait for child processes. Reserve enough threads that one test bed never delays another.
 ThreadPool.SetMinThreads(8 * options.Parallel, 8 * options.Parallel);
-_ = DaemonProgram.Daemon;   // built before anything is measured
+_ = DaemonProgram.Daemon;   // Builds the daemon before any measurement starts.
 Environment.SetEnvironmentVariable("DOTNET_ROOT", DaemonProgram.DotnetRoot);
 
 if (options.Before is not null)
@@ -60,10 +60,10 @@ if (options.Before is not null)
 }
 
 var started = Stopwatch.GetTimestamp();
-Case[] cases = [.. options.Systems.SelectMany(system => options.Failures.Where(failure => system.For(failure.Setup) is not null).Select(failure => new Case(system, system.For(failure.Setup)!, failure)))];   // looked at just before
+Case[] cases = [.. options.Systems.SelectMany(system => options.Failures.Where(failure => system.For(failure.Setup) is not null).Select(failure => new Case(system, system.For(failure.Setup)!, failure)))];   // The Where clause excludes null.
 try
 {
-    // A machine that starts our daemon keeps a processor busy for a second, the others' machines mostly wait: ours are measured one after the other beside them.
+    // Starting membershipd keeps a CPU busy for a second, while the other systems are mostly idle. So the Membership cases run one at a time, in parallel with the others.
     var ours = MeasureAsync(cases.Where(one => one.System is MembershipSystem), sideBySide: 1);
     if (options.Parallel == 1) await ours;
     await Task.WhenAll(ours, MeasureAsync(cases.Where(one => one.System is not MembershipSystem), Math.Max(1, options.Parallel - 1)));
@@ -80,13 +80,13 @@ else
 return cases.Any(one => one.Outcomes.Count < options.Rounds) ? 1 : 0;
 
 Task MeasureAsync(IEnumerable<Case> some, int sideBySide) =>
-    // The last ones of the table take longest: begun first, they do not run alone at the end.
+    // The last cases in the table take longest. Start them first, so that they do not run alone at the end.
     Parallel.ForEachAsync(some.Reverse(), new ParallelOptions { MaxDegreeOfParallelism = sideBySide, CancellationToken = interrupted.Token },
         async (one, cancellationToken) => await one.MeasureAsync(options, cancellationToken));
 
 static int Stopped()
 {
-    Console.Error.WriteLine("failover: interrupted; all machines are removed");
+    Console.Error.WriteLine("failover: interrupted; all emulated machines have been removed");
     return Interrupted;
 }
 

@@ -5,7 +5,7 @@ using Membership.Namespaces;
 
 namespace Membership.Bench.Failover;
 
-/// <summary>Some machines on one switch, with a client and an asking neighbour beside them.</summary>
+/// <summary>Emulated machines on one virtual switch, plus a client that pings the virtual IPs and a host that probes them by ARP.</summary>
 internal sealed class TestBed : IDisposable
 {
     private const int Client = 201, Asker = 202, FirstAddress = 100;
@@ -13,11 +13,11 @@ internal sealed class TestBed : IDisposable
     private static readonly TimeSpan PingEvery = TimeSpan.FromMilliseconds(10), PingOneOfManyEvery = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>For conditions that take programs to find out: they would slow down what is measured beside.</summary>
+    /// <summary>The polling interval for conditions that start a process to check. Faster polling would slow down the measurements that run in parallel.</summary>
     public static readonly TimeSpan SlowPace = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Builds it; no machine is on yet.</summary>
-    /// <param name="addresses">How many the machines share.</param>
+    /// <summary>Creates the test bed with all machines powered off.</summary>
+    /// <param name="addresses">The number of virtual IPs that the machines share.</param>
     public TestBed(int machines, int addresses)
     {
         Addresses = [.. Enumerable.Range(FirstAddress, addresses).Select(static last => $"10.98.0.{last}")];
@@ -36,7 +36,7 @@ internal sealed class TestBed : IDisposable
         }
     }
 
-    /// <summary>What all this is about.</summary>
+    /// <summary>The virtual IPs that fail over between the machines.</summary>
     public IReadOnlyList<string> Addresses { get; }
 
     public VirtualNetwork Network { get; }
@@ -47,11 +47,11 @@ internal sealed class TestBed : IDisposable
 
     public AddressWatch Watch { get; }
 
-    /// <summary>The machine that alone answered for all addresses in the last while, or null.</summary>
+    /// <summary>Returns the machine that was the only responder for all virtual IPs during the most recent period, or null if there is none.</summary>
     public Machine? Owner(TimeSpan last) => Watch.Since(Stopwatch.GetTimestamp() - Clock.Ticks(last)).OnlyOwner() is { } card ? Machines.FirstOrDefault(machine => machine.Card == card) : null;
 
-    /// <summary>A machine and the others hear nothing of each other any more, while everybody else still reaches all of them.</summary>
-    /// <remarks>Done by the switch: some of the programs read from the card, before any packet filter of their own machine.</remarks>
+    /// <summary>Partitions a machine from the other machines. The client and the ARP prober can still reach all of them.</summary>
+    /// <remarks>The switch drops the packets, because some systems read raw frames from the interface and so bypass their own machine's packet filter.</remarks>
     public void CutOff(Machine machine)
     {
         var others = string.Join(", ", Machines.Where(other => other != machine).Select(other => $"\"v{other.Host}l0\""));
@@ -60,22 +60,22 @@ internal sealed class TestBed : IDisposable
             + $"add rule bridge faults cut iifname {{ {others} }} oifname \"v{machine.Host}l0\" drop");
     }
 
-    /// <summary>Takes back <see cref="CutOff"/>.</summary>
+    /// <summary>Ends the partition that <see cref="CutOff"/> created.</summary>
     public void Heal() => Filter("add table bridge faults; delete table bridge faults");
 
-    /// <summary>Looks until a condition holds.</summary>
-    /// <exception cref="TimeoutException">It did not in time.</exception>
+    /// <summary>Polls until a condition holds.</summary>
+    /// <exception cref="TimeoutException">The condition did not hold within the time limit.</exception>
     public static async Task UntilAsync(string what, TimeSpan limit, Func<bool> condition, CancellationToken cancellationToken, TimeSpan? pace = null)
     {
         var started = Stopwatch.GetTimestamp();
         while (!condition())
         {
-            if (Stopwatch.GetElapsedTime(started) > limit) throw new TimeoutException($"never saw {what} within {limit.TotalSeconds:0} s");
+            if (Stopwatch.GetElapsedTime(started) > limit) throw new TimeoutException($"timed out after {limit.TotalSeconds:0} s waiting for {what}");
             await Task.Delay(pace ?? Pace, cancellationToken);
         }
     }
 
-    /// <summary>Copies what all machines wrote to a folder.</summary>
+    /// <summary>Copies the console output and logs of all machines to a directory.</summary>
     public void KeepLogs(string folder)
     {
         foreach (var machine in Machines)
@@ -85,7 +85,7 @@ internal sealed class TestBed : IDisposable
         }
     }
 
-    /// <summary>Ends all machines and removes what they left.</summary>
+    /// <summary>Kills all machines and removes their network and files.</summary>
     public void Dispose()
     {
         foreach (var machine in Machines) machine.Dispose();

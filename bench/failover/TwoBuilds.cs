@@ -3,15 +3,15 @@ using Membership.Bench.Failover.Systems;
 
 namespace Membership.Bench.Failover;
 
-/// <summary>Every failure of the table with two builds, in turns. Each series has machines of its own, which rest from one failure while the others have theirs.</summary>
+/// <summary>Compares two builds by alternating between them for every failure. Each series has its own machines, which recover from one failure while the other series are measured.</summary>
 internal sealed class TwoBuilds(FailoverOptions options, BuiltCopy before, CancellationToken cancellationToken)
 {
-    /// <summary>Silences that a client does not notice, of two pings; questions who has the address are asked every 5 ms.</summary>
+    /// <summary>The noise floors of the metrics. A client does not notice a downtime of two ping intervals, and the ARP probes that detect split brain are sent every 5 ms.</summary>
     private const double LeastSilence = 0.02, LeastTwoOwners = 0.01, LeastPings = 1;
 
     private readonly Comparison _comparison = new(options.Rounds);
 
-    /// <summary>Returns the exit code: 1 when a row is slower.</summary>
+    /// <summary>Runs the comparison and returns the exit code, which is 1 if this build is slower in any row.</summary>
     public async Task<int> RunAsync()
     {
         Console.WriteLine($"before: {before.Version}, now: {BuiltCopy.Now.Version}; {options.Rounds} rounds, times in seconds\n");
@@ -41,13 +41,13 @@ internal sealed class TwoBuilds(FailoverOptions options, BuiltCopy before, Cance
     {
         var title = $"{system.Timing}, {failure.Title}: ";
         Add($"{title}{failure.Measured}", LeastSilence, outcome.Time.TotalSeconds);
-        Add($"{title}two owners answer for", LeastTwoOwners, outcome.TwoOwners.TotalSeconds);
+        Add($"{title}split-brain time", LeastTwoOwners, outcome.TwoOwners.TotalSeconds);
         if (failure.CountsPings) Add($"{title}pings lost", LeastPings, outcome.Lost);
 
         void Add(string row, double least, double value) => _comparison.Add(new Measure(row, IsMoreBetter: false, least), round, series, value);
     }
 
-    /// <summary>The machines of one series. When something goes wrong, the next failure gets new ones.</summary>
+    /// <summary>The test bed of one series. After an error, the next failure runs on a new test bed.</summary>
     private sealed class Machines(MembershipSystem system, string name, string? logs, CancellationToken cancellationToken) : IDisposable
     {
         private const int BedsMax = 3;
@@ -56,10 +56,10 @@ internal sealed class TwoBuilds(FailoverOptions options, BuiltCopy before, Cance
         private Round? _round;
         private int _beds;
 
-        /// <summary>Something went wrong each time.</summary>
+        /// <summary>Whether the series was abandoned because every permitted test bed ended with an error.</summary>
         public bool IsGivenUp => _beds == BedsMax && _bed is null;
 
-        /// <summary>Null: it could not be measured.</summary>
+        /// <summary>Runs one round of a failure. Returns null if the round could not be measured.</summary>
         public async Task<Outcome?> TryAsync(Failure failure)
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -68,7 +68,7 @@ internal sealed class TwoBuilds(FailoverOptions options, BuiltCopy before, Cance
             {
                 _round ??= await StartAsync();
                 var outcome = await failure.RunAsync(_round);
-                Console.Error.WriteLine(FormattableString.Invariant($"{name}, {failure.Name}: {outcome.Time.TotalSeconds:0.000} s, two owners {outcome.TwoOwners.TotalSeconds:0.000} s, {outcome.Lost} pings lost"));
+                Console.Error.WriteLine(FormattableString.Invariant($"{name}, {failure.Name}: {outcome.Time.TotalSeconds:0.000} s, split brain {outcome.TwoOwners.TotalSeconds:0.000} s, {outcome.Lost} pings lost"));
                 return outcome;
             }
             catch (Exception trouble) when (trouble is not OperationCanceledException)

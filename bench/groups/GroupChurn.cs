@@ -5,31 +5,31 @@ using Membership.Namespaces;
 
 namespace Membership.Bench.Groups;
 
-/// <summary>How much coming and going.</summary>
-/// <param name="Groups">Number of groups.</param>
-/// <param name="Clients">Sessions that come and go, spread over the nodes.</param>
-/// <param name="Time">How long.</param>
-/// <param name="Seed">Of all random choices.</param>
+/// <summary>The size of a workload in which clients keep joining and leaving groups.</summary>
+/// <param name="Groups">The number of groups.</param>
+/// <param name="Clients">The number of client sessions that join and leave groups, spread across the nodes.</param>
+/// <param name="Time">The duration of the run.</param>
+/// <param name="Seed">The seed for all random choices.</param>
 internal sealed record ChurnOptions(int Groups, int Clients, TimeSpan Time, int Seed)
 {
-    /// <summary>Groups one client is in at most.</summary>
+    /// <summary>The maximum number of groups that one client is a member of at a time.</summary>
     public int GroupsPerClient { get; init; } = 50;
 }
 
-/// <summary>What happened.</summary>
-/// <param name="Joins">Completed.</param>
-/// <param name="Leaves">Completed.</param>
-/// <param name="Messages">Sent and ordered.</param>
-/// <param name="Took">The time of it.</param>
-/// <param name="Ledger">What the members saw.</param>
-/// <param name="Disturbance">Why the run says nothing: the ring changed, or a client was cut off; null: nothing disturbed it.</param>
+/// <summary>The result of one run of the group churn workload.</summary>
+/// <param name="Joins">The number of completed joins.</param>
+/// <param name="Leaves">The number of completed leaves.</param>
+/// <param name="Messages">The number of messages that were sent and ordered.</param>
+/// <param name="Took">The duration of the run.</param>
+/// <param name="Ledger">The events that the group members received.</param>
+/// <param name="Disturbance">The reason why the run is inconclusive (a view change or a disconnected client), or null if the run is valid.</param>
 internal sealed record ChurnResult(long Joins, long Leaves, long Messages, TimeSpan Took, OrderLedger Ledger, string? Disturbance);
 
-/// <summary>Clients that join and leave groups at random and now and then send, and one observer at each node that is in all groups from the beginning to the end.</summary>
-/// <remarks>The observers keep each group alive, so that its changes are counted alike at all nodes, and see everything: who comes and goes is compared with them.</remarks>
-/// <param name="open">Makes a client of a node, from 1.</param>
-/// <param name="nodes">How many there are.</param>
-/// <param name="options">How much.</param>
+/// <summary>A workload in which clients join and leave groups at random and occasionally send. One observer per node is a member of all groups for the whole run.</summary>
+/// <remarks>The observers keep each group alive, so that all nodes number its membership changes identically. They receive every event, and so are the reference for the other clients.</remarks>
+/// <param name="open">Creates a client for a node. Nodes are numbered from 1.</param>
+/// <param name="nodes">The number of nodes.</param>
+/// <param name="options">The size of the workload.</param>
 internal sealed class GroupChurn(Func<int, MembershipClient> open, int nodes, ChurnOptions options)
 {
     private const int JoinsAtATime = 32;
@@ -44,11 +44,11 @@ internal sealed class GroupChurn(Func<int, MembershipClient> open, int nodes, Ch
     private string? _view;
     private string? _disturbance;
 
-    /// <summary>With patient clients that do not come back: one that loses its daemon ends the run.</summary>
+    /// <summary>Creates the workload for a cluster. The clients have long timeouts and do not reconnect, so a lost daemon connection ends the run.</summary>
     public static GroupChurn On(LoopbackCluster cluster, int nodes, ChurnOptions options) => new(
         node => MembershipClient.Create(new MembershipClientOptions { Endpoint = cluster.Socket(node), ConnectFor = TimeSpan.FromSeconds(30), CallTimeout = TimeSpan.FromSeconds(30), ReconnectFor = TimeSpan.Zero }), nodes, options);
 
-    /// <summary>Runs it once. A ring or a daemon that does not hold is a result too: <see cref="ChurnResult.Disturbance"/>.</summary>
+    /// <summary>Runs the workload once. A view change or a daemon failure does not throw, but is reported in <see cref="ChurnResult.Disturbance"/>.</summary>
     public async Task<ChurnResult> RunAsync()
     {
         var observers = Enumerable.Range(1, nodes).Select(node => new Observer(open(node))).ToArray();
@@ -97,7 +97,7 @@ internal sealed class GroupChurn(Func<int, MembershipClient> open, int nodes, Ch
             await foreach (var update in group.ReadAllAsync())
             {
                 if (!witness.See(update)) Disturbed($"{group.Name}: {(update as GroupUpdate.Interrupted)?.Cause.Message}");
-                else if (Interlocked.CompareExchange(ref _view, witness.View, null) is { } view && view != witness.View) Disturbed($"the ring changed from {view} to {witness.View}");
+                else if (Interlocked.CompareExchange(ref _view, witness.View, null) is { } view && view != witness.View) Disturbed($"the view changed from {view} to {witness.View}");
                 if (_disturbance is not null) return;
             }
         }
@@ -121,7 +121,7 @@ internal sealed class GroupChurn(Func<int, MembershipClient> open, int nodes, Ch
         {
             Disturbed($"client {number}: {failed.Message}");
         }
-        await Task.WhenAll(inside.Select(static left => left.Reading));   // the client is closed
+        await Task.WhenAll(inside.Select(static left => left.Reading));   // The client is closed, so the readers finish.
     }
 
     private async Task ComeAndGoAsync(MembershipClient client, List<Inside> inside, Random random, CancellationToken stop)
@@ -159,7 +159,7 @@ internal sealed class GroupChurn(Func<int, MembershipClient> open, int nodes, Ch
         Interlocked.Increment(ref _leaves);
     }
 
-    /// <summary>All have left but the observers: each group has the same last event and the same members at every node.</summary>
+    /// <summary>Checks that each group has the same last event and only the observers as members on every node. Called after all other clients have left.</summary>
     private async Task CompareObserversAsync(Observer[] observers)
     {
         using var limit = new CancellationTokenSource(QuietWithin);
@@ -169,7 +169,7 @@ internal sealed class GroupChurn(Func<int, MembershipClient> open, int nodes, Ch
             {
                 if (limit.IsCancellationRequested)
                 {
-                    _ledger.Mismatch($"{name}: in the end {string.Join(" and ", observers.Select(observer => $"{observer.At(name).Witness.Last} with {observer.At(name).Group.Members.Count} members"))}");
+                    _ledger.Mismatch($"{name}: the observers disagree at the end of the run: {string.Join(" and ", observers.Select(observer => $"{observer.At(name).Witness.Last} with {observer.At(name).Group.Members.Count} members"))}");
                     break;
                 }
                 await Task.Delay(ComparePace, CancellationToken.None);

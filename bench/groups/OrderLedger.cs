@@ -3,17 +3,17 @@ using Membership.Client;
 
 namespace Membership.Bench.Groups;
 
-/// <summary>One event of a group, the same for all members: the number of a change, or the place of a message.</summary>
+/// <summary>Identifies a group event in the same way for all members: by the number of a membership change, or by the log position of a message.</summary>
 internal readonly record struct EventId(ulong Change, OrderPosition? Message)
 {
     public override string ToString() => Message is { } position ? $"message {position}" : $"change {Change}";
 }
 
-/// <summary>What every member of every group saw, as a chain: each event with its content and the event before it. Two members that disagree make a mismatch.</summary>
-/// <remarks>Who leaves an event out, sees one twice or in another place has another chain than the others. Safe for several threads.</remarks>
+/// <summary>Checks that all members of a group receive the same events in the same order. Stores each event's content hash and predecessor, and counts a mismatch when two members disagree.</summary>
+/// <remarks>A missing, duplicated or reordered event shows up as a different predecessor. This class is thread-safe.</remarks>
 internal sealed class OrderLedger
 {
-    /// <summary>Mismatches that are described; all are counted.</summary>
+    /// <summary>The maximum number of mismatches that are described in <see cref="Findings"/>. Further mismatches are only counted.</summary>
     public const int FindingsMax = 10;
 
     private readonly ConcurrentDictionary<(string Group, EventId Id), Link> _links = new();
@@ -21,23 +21,23 @@ internal sealed class OrderLedger
     private long _events;
     private long _mismatches;
 
-    /// <summary>Events seen, by each member counted.</summary>
+    /// <summary>The number of events received, counted once per receiving member.</summary>
     public long Events => Volatile.Read(ref _events);
 
-    /// <summary>Events that happened, each counted once.</summary>
+    /// <summary>The number of distinct events.</summary>
     public int Distinct => _links.Count;
 
-    /// <summary>Times one member saw something else than another.</summary>
+    /// <summary>The number of times that two members disagreed.</summary>
     public long Mismatches => Volatile.Read(ref _mismatches);
 
-    /// <summary>The first of them.</summary>
+    /// <summary>The descriptions of the first mismatches.</summary>
     public IReadOnlyList<string> Findings => [.. _findings];
 
-    /// <summary>A member saw an event.</summary>
-    /// <param name="group">Where.</param>
-    /// <param name="id">Which.</param>
-    /// <param name="content">A hash of all it told.</param>
-    /// <param name="before">The event the member saw before it; null: it saw none, because it joined with this one.</param>
+    /// <summary>Records that a member received an event, and compares it with what other members received.</summary>
+    /// <param name="group">The name of the group.</param>
+    /// <param name="id">The id of the event.</param>
+    /// <param name="content">A hash of the event's content.</param>
+    /// <param name="before">The previous event that the member received, or null if the member joined with this event.</param>
     public void Saw(string group, EventId id, ulong content, EventId? before)
     {
         Interlocked.Increment(ref _events);
@@ -47,7 +47,7 @@ internal sealed class OrderLedger
         if (difference is not null) Mismatch($"{group}: {id}: {difference}");
     }
 
-    /// <summary>Something else that must be equal is not.</summary>
+    /// <summary>Records a mismatch.</summary>
     public void Mismatch(string finding)
     {
         if (Interlocked.Increment(ref _mismatches) <= FindingsMax) _findings.Enqueue(finding);
@@ -62,24 +62,24 @@ internal sealed class OrderLedger
         {
             _content ??= content;
             _before ??= before;
-            if (_content != content) return $"one member was told {_content:x16}, another {content:x16}";
+            if (_content != content) return $"one member received content hash {_content:x16}, another {content:x16}";
             return before is not null && before != _before ? $"for one member it follows {_before}, for another {before}" : null;
         }
     }
 }
 
-/// <summary>One membership's way through the events of its group.</summary>
+/// <summary>Records the events that one member of one group receives, in order.</summary>
 internal sealed class OrderWitness(OrderLedger ledger, string group)
 {
     private EventId? _last;
 
-    /// <summary>The event seen last; null: none.</summary>
+    /// <summary>The last event received, or null if there was none.</summary>
     public EventId? Last => _last;
 
-    /// <summary>The regular view of the change seen last.</summary>
+    /// <summary>The id of the regular view in which the last membership change was received.</summary>
     public string View { get; private set; } = "";
 
-    /// <summary>Takes the next update. False: the membership was interrupted, its chain is at its end.</summary>
+    /// <summary>Records the next update. Returns false if the group membership was interrupted, which ends the sequence of events.</summary>
     public bool See(GroupUpdate update)
     {
         switch (update)
@@ -104,7 +104,7 @@ internal sealed class OrderWitness(OrderLedger ledger, string group)
 
     private static IEnumerable<ulong> Numbers(IReadOnlyList<Member> members) => members.Select(static member => ((ulong)member.Node << 32) | member.Session);
 
-    // FNV-1a: equality is looked for, not an adversary.
+    // FNV-1a is enough: the hash detects accidental differences and need not resist an attacker.
     private static ulong Hash(ReadOnlySpan<byte> bytes)
     {
         var hash = 14695981039346656037UL;

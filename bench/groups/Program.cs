@@ -1,10 +1,10 @@
-// Whether all members of many groups see one order while many clients come and go, and how fast that is. Writes a markdown table.
+// Checks that all members of many groups receive events in the same order while many clients join and leave, and measures the throughput. Prints a Markdown table.
 //
 //   dotnet run -c Release --project bench/groups -- [--groups 1000] [--clients 200] [--seconds 30] [--seed N]
-//   dotnet run -c Release --project bench/groups -- --before DIR [--seconds 5] [--rounds 11]     whether the daemons of this build are slower than those of another clone
+//   dotnet run -c Release --project bench/groups -- --before DIR [--seconds 5] [--rounds 11]     checks whether this build's daemon is slower than the one in another clone
 //
-// Three daemons on loopback addresses, no root. Exit code 0: everybody saw the same; 1: somebody did not, or nobody joined; 2: the ring changed
-// or a client lost its daemon meanwhile (an overloaded machine), so that the run says nothing.
+// Runs three daemons on loopback addresses and does not need root. Exit codes: 0 if all members agreed; 1 if members disagreed or no client joined;
+// 2 if the run is inconclusive, because the view changed or a client lost its daemon (an overloaded host).
 using System.Globalization;
 using Membership.Bench.Builds;
 using Membership.Bench.Groups;
@@ -48,15 +48,15 @@ var before = Enumerable.Range(1, Nodes).Max(node => cluster.Daemon(node).Residen
 var result = await GroupChurn.On(cluster, Nodes, options).RunAsync();
 var after = Enumerable.Range(1, Nodes).Max(node => cluster.Daemon(node).ResidentBytes) / Mebibyte;
 
-Console.WriteLine($"{options.Groups} groups, {options.Clients} clients at {Nodes} daemons, {options.Time.TotalSeconds:0} s, seed {options.Seed}, {Environment.ProcessorCount} cores");
+Console.WriteLine($"{options.Groups} groups, {options.Clients} clients on {Nodes} daemons, {options.Time.TotalSeconds:0} s, seed {options.Seed}, {Environment.ProcessorCount} cores");
 Console.WriteLine();
-Console.WriteLine("| joins/s | leaves/s | messages/s | events/s seen | events compared | mismatches | largest daemon RSS MiB before, after |");
+Console.WriteLine("| joins/s | leaves/s | messages/s | events/s received | events compared | mismatches | largest daemon RSS MiB before, after |");
 Console.WriteLine("| --- | --- | --- | --- | --- | --- | --- |");
 var seconds = result.Took.TotalSeconds;
 Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
     $"| {result.Joins / seconds:0} | {result.Leaves / seconds:0} | {result.Messages / seconds:0} | {result.Ledger.Events / seconds:0} | {result.Ledger.Distinct} x {(double)result.Ledger.Events / Math.Max(1, result.Ledger.Distinct):0.0} members | {result.Ledger.Mismatches} | {before:0.0}, {after:0.0} |"));
 foreach (var finding in result.Ledger.Findings) Console.WriteLine($"- {finding}");
-if (result.Disturbance is { } disturbance) Console.WriteLine($"- disturbed, says nothing: {disturbance}");
+if (result.Disturbance is { } disturbance) Console.WriteLine($"- inconclusive: {disturbance}");
 if (result.Ledger.Mismatches > 0) return 1;
 if (result.Disturbance is not null) return 2;
 return result.Joins == 0 ? 1 : 0;

@@ -3,13 +3,13 @@ using Membership.Namespaces;
 
 namespace Membership.Bench.Groups;
 
-/// <summary>How many members a second come and go with the daemons of two builds, in turns.</summary>
-/// <remarks>The clients are those of this build for both: they are hundreds, in this process. Daemons are new in each turn.</remarks>
+/// <summary>Compares the group joins per second of two builds of the daemon, alternating between them.</summary>
+/// <remarks>Both builds are driven by this build's client library, because hundreds of clients run in this process. The daemons are restarted for each measurement.</remarks>
 internal sealed class TwoBuilds(BuiltCopy before, BuiltCopy now, int nodes, ChurnOptions options)
 {
     private static readonly Measure Joins = new("joins/s", IsMoreBetter: true, Least: 1);
 
-    /// <summary>Returns the exit code: 1 when this build is slower, or members disagreed.</summary>
+    /// <summary>Runs the comparison and returns the exit code, which is 1 if this build is slower or group members disagreed.</summary>
     public async Task<int> RunAsync(int rounds)
     {
         Environment.SetEnvironmentVariable("DOTNET_ROOT", DaemonProgram.DotnetRoot);
@@ -24,7 +24,7 @@ internal sealed class TwoBuilds(BuiltCopy before, BuiltCopy now, int nodes, Chur
                 await cluster.StartAllAsync();
                 var result = await GroupChurn.On(cluster, nodes, options).RunAsync();
                 if (result.Disturbance is null) comparison.Add(Joins, round, series, result.Joins / result.Took.TotalSeconds);
-                else Console.Error.WriteLine($"round {round + 1}, {series}: disturbed, says nothing: {result.Disturbance}");
+                else Console.Error.WriteLine($"round {round + 1}, {series}: inconclusive: {result.Disturbance}");
                 foreach (var finding in result.Ledger.Findings) Console.WriteLine($"- round {round + 1}, {series}: {finding}");
                 mismatches += result.Ledger.Mismatches;
             }

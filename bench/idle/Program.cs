@@ -1,11 +1,10 @@
-// What daemons cost that have nothing to do. Writes a markdown table.
+// Measures the CPU, memory and network use of idle daemons. Prints a Markdown table.
 //
 //   dotnet run -c Release --project bench/idle -- [--nodes 3,5,8,16] [--timing lan,fast] [--links 1] [--look 20] [--settle 30] [--resources]
 //
-// Needs root, iproute2 and nftables. CPU is user and system time of the daemon in percent of one core; packets are those of the node's
-// own interface, counted by the kernel; both over the look, after the cluster
-// was left alone for the settling time, in which the runtime still compiles what the start of a daemon made hot. With --resources the cluster has
-// an address to serve, and membership-keeper is measured too.
+// Requires root, iproute2 and nftables. CPU is the daemon's user and system time, in percent of one core. Packets are the kernel's counts
+// for the node's own interface. Both are measured for --look seconds, after a warm-up of --settle seconds in which the JIT compiler
+// finishes optimizing the daemon's startup code. With --resources the cluster serves a virtual IP, and membership-keeper is measured too.
 using System.Diagnostics;
 using System.Globalization;
 using Membership.Namespaces;
@@ -37,9 +36,9 @@ if (Requirements.Missing() is { } missing)
     return 77;
 }
 
-Console.WriteLine($"{links} link(s) a node, {Environment.ProcessorCount} cores, {look.TotalSeconds:0} s, after {settle.TotalSeconds:0} s of settling");
+Console.WriteLine($"{links} link(s) per node, {Environment.ProcessorCount} cores, measured for {look.TotalSeconds:0} s after {settle.TotalSeconds:0} s of warm-up");
 Console.WriteLine();
-Console.WriteLine($"| profile | nodes | CPU % a node | packets/s sent, a node and link | packets/s received | bytes/s sent | RSS MiB a node |{(hasResources ? " keeper: CPU % | RSS MiB |" : "")}");
+Console.WriteLine($"| profile | nodes | CPU % per node | packets/s sent per node and link | packets/s received | bytes/s sent | RSS MiB per node |{(hasResources ? " keeper: CPU % | RSS MiB |" : "")}");
 Console.WriteLine($"| --- | --- | --- | --- | --- | --- | --- |{(hasResources ? " --- | --- |" : "")}");
 foreach (var timing in timings)
 {
@@ -75,7 +74,7 @@ static Process KeeperOf(ClusterNode node)
         if (File.ReadAllText($"/proc/{process.Id}/cmdline").Split('\0') is { } arguments && arguments.Contains(Path.Combine(node.StateDirectory, "keeper"))) return process;
     }
 
-    throw new InvalidOperationException($"{node.Name} has no keeper");
+    throw new InvalidOperationException($"no keeper process found for {node.Name}");
 }
 
 static TimeSpan CpuOf(Process[] processes)

@@ -1,7 +1,7 @@
-// What benchmarks that are scripts share with the others.
+// Gives the shell script benchmarks access to the build comparison code of the C# benchmarks.
 //
-//   dotnet run -c Release --project bench/lib -- programs DIR      writes where the daemon and mbr of a built clone are, a line each
-//   dotnet run -c Release --project bench/lib -- judge ROUNDS      reads results, one JSON object a line, and writes which rows are slower; see Comparison
+//   dotnet run -c Release --project bench/lib -- programs DIR      prints the paths of the daemon and mbr in a built clone, one per line
+//   dotnet run -c Release --project bench/lib -- judge ROUNDS      reads results, one JSON object per line, and prints which rows are slower; see Comparison
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -39,5 +39,5 @@ switch (args)
         return Usage;
 }
 
-/// <summary>One line of the input; rounds count from 0.</summary>
+/// <summary>One line of the JSON input. Rounds are numbered from 0, and Least is the metric's noise floor.</summary>
 internal sealed record Result(string Row, bool IsMoreBetter, double Least, int Round, Series Series, double Value);

@@ -4,39 +4,39 @@ using Membership.Client;
 
 namespace Membership.Bench.Locks;
 
-/// <summary>A program, in a process of its own, that wants many names in one step, again and again.</summary>
+/// <summary>A client in a separate process that repeatedly acquires many locks in one atomic request.</summary>
 internal sealed class Contender : IDisposable
 {
-    /// <summary>First argument of this program when it is a contender.</summary>
+    /// <summary>The first command-line argument that makes this executable run as a contender.</summary>
     public const string Word = "--contender";
 
-    /// <summary>As many as one step may have.</summary>
+    /// <summary>The number of lock names per request, which is the maximum that one request allows.</summary>
     public const int Names = 1000;
 
     private const string Ready = "ready";
 
     private readonly Process _process;
 
-    /// <summary>Starts one at a daemon.</summary>
+    /// <summary>Starts a contender process that connects to the daemon at the given socket.</summary>
     public Contender(string socket) =>
-        _process = Process.Start(new ProcessStartInfo("dotnet", [typeof(Contender).Assembly.Location, Word, socket]) { RedirectStandardInput = true, RedirectStandardOutput = true })!;   // null only with a shell
+        _process = Process.Start(new ProcessStartInfo("dotnet", [typeof(Contender).Assembly.Location, Word, socket]) { RedirectStandardInput = true, RedirectStandardOutput = true })!;   // Null only with UseShellExecute.
 
-    /// <summary>Returns when it is connected and waits for <see cref="Begin"/>.</summary>
+    /// <summary>Waits until the contender has connected and is waiting for <see cref="Begin"/>.</summary>
     public async Task ReadyAsync()
     {
-        if (await _process.StandardOutput.ReadLineAsync() != Ready) throw new InvalidOperationException("a program that wants locks did not come up; its error is above");
+        if (await _process.StandardOutput.ReadLineAsync() != Ready) throw new InvalidOperationException("a contending lock client failed to start; see its error output above");
     }
 
-    /// <summary>Lets it ask.</summary>
+    /// <summary>Signals the contender to start acquiring locks.</summary>
     public void Begin() => _process.StandardInput.WriteLine();
 
-    /// <summary>Ends it; returns how often it had all names, and why it ended before it was told to, or nothing.</summary>
+    /// <summary>Stops the contender. Returns how many times it acquired all locks, and the error that ended it early (empty if there was none).</summary>
     public async Task<(int Times, string Trouble)> EndAsync()
     {
         _process.StandardInput.Close();
         var answer = (await _process.StandardOutput.ReadToEndAsync()).Split(' ', 2);
         await _process.WaitForExitAsync();
-        return answer is [var times, var trouble] ? (int.Parse(times, CultureInfo.InvariantCulture), trouble.Trim()) : (0, "it crashed");
+        return answer is [var times, var trouble] ? (int.Parse(times, CultureInfo.InvariantCulture), trouble.Trim()) : (0, "the process crashed");
     }
 
     public void Dispose()
@@ -45,7 +45,7 @@ internal sealed class Contender : IDisposable
         _process.Dispose();
     }
 
-    /// <summary>The program itself: begins with a line of standard input, ends with the end of it.</summary>
+    /// <summary>The entry point of the contender process. Starts acquiring after one line of standard input and stops at the end of the input.</summary>
     public static async Task RunAsync(string socket)
     {
         await using var client = MembershipClient.Create(new MembershipClientOptions { Endpoint = socket });
@@ -73,7 +73,7 @@ internal sealed class Contender : IDisposable
             {
                 await using var held = await client.Locks.AcquireAsync(names, over);
                 times++;
-                if (held.Lost.IsCancellationRequested) return (times, "it lost its locks");
+                if (held.Lost.IsCancellationRequested) return (times, "the client lost its locks");
             }
         }
         catch (OperationCanceledException) when (over.IsCancellationRequested)

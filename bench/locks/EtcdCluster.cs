@@ -2,10 +2,10 @@ using System.Diagnostics;
 
 namespace Membership.Bench.Locks;
 
-/// <summary>Three members of etcd on the loopback, with their data in memory.</summary>
+/// <summary>An etcd cluster on the loopback interface, with its data directories in memory (/dev/shm).</summary>
 internal sealed class EtcdCluster : IDisposable
 {
-    private const int PortMin = 32_100;   // above those of the daemons
+    private const int PortMin = 32_100;   // Above the ports of the Membership daemons.
 
     private readonly string _folder = Path.Combine("/dev/shm", $"bench-etcd-{Environment.ProcessId}");
     private readonly List<Process> _members = [];
@@ -21,7 +21,7 @@ internal sealed class EtcdCluster : IDisposable
                 "--listen-client-urls", Address(member), "--advertise-client-urls", Address(member),
                 "--listen-peer-urls", PeerAddress(member), "--initial-advertise-peer-urls", PeerAddress(member), "--initial-cluster", all,
             ];
-            _members.Add(Process.Start(new ProcessStartInfo("etcd", arguments) { RedirectStandardError = true })!);   // null only with a shell
+            _members.Add(Process.Start(new ProcessStartInfo("etcd", arguments) { RedirectStandardError = true })!);   // Null only with UseShellExecute.
         }
     }
 

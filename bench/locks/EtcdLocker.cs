@@ -5,7 +5,7 @@ using Membership.Bench.Locks.Etcd;
 
 namespace Membership.Bench.Locks;
 
-/// <summary>Locks of etcd, each client with a lease of its own.</summary>
+/// <summary>A client of etcd's lock service. Each client has its own lease.</summary>
 internal sealed class EtcdLocker : ILocker
 {
     private const long LeaseSeconds = 600;

@@ -5,17 +5,17 @@ using Membership.Namespaces;
 
 namespace Membership.Bench.Locks;
 
-/// <summary>How long it takes until the next program has a lock when its holder, or the daemon of its holder, fails.</summary>
+/// <summary>Measures how long the next client waits for a lock after the holder, or the holder's daemon, fails.</summary>
 internal sealed class Handover(LoopbackCluster cluster, int rounds)
 {
     private const string Name = "handover";
 
-    /// <summary>First argument of this program when it is the holder: it takes the lock, and gives it back if told so, which makes it keep it.</summary>
+    /// <summary>The first command-line argument that makes this executable run as the lock holder. The holder acquires the lock and optionally releases it, which leaves it cached in the client.</summary>
     public const string HolderWord = "--holder";
 
     private static readonly TimeSpan FormsWithin = TimeSpan.FromSeconds(30);
 
-    /// <summary>The holder, in a process of its own: until somebody kills it.</summary>
+    /// <summary>The entry point of the holder process. Runs until the process is killed.</summary>
     public static async Task HoldAsync(string socket, bool keeps)
     {
         await using var client = MembershipClient.Create(new MembershipClientOptions { Endpoint = socket });
@@ -27,13 +27,13 @@ internal sealed class Handover(LoopbackCluster cluster, int rounds)
 
     public async Task RunAsync()
     {
-        Console.WriteLine("| what happens to the holder | the next one has the lock after, s |");
+        Console.WriteLine("| failure | time until the next client acquires the lock, s |");
         Console.WriteLine("| --- | --- |");
-        await MeasureAsync("its process is killed", static (holder, _) => holder.Kill());
-        await MeasureAsync("its process is frozen", static (holder, _) => Native.Signal(holder.Id, Native.SignalStop));
-        await MeasureAsync("it only keeps the lock, and is frozen", static (holder, _) => Native.Signal(holder.Id, Native.SignalStop), keeps: true);
-        await MeasureAsync("its daemon is frozen", static (_, daemon) => daemon.Pause());
-        await MeasureAsync("its daemon is killed", static (_, daemon) => daemon.Kill());
+        await MeasureAsync("the holder is killed", static (holder, _) => holder.Kill());
+        await MeasureAsync("the holder is frozen", static (holder, _) => Native.Signal(holder.Id, Native.SignalStop));
+        await MeasureAsync("the holder is frozen while it only caches the released lock", static (holder, _) => Native.Signal(holder.Id, Native.SignalStop), keeps: true);
+        await MeasureAsync("the holder's daemon is frozen", static (_, daemon) => daemon.Pause());
+        await MeasureAsync("the holder's daemon is killed", static (_, daemon) => daemon.Kill());
     }
 
     private async Task MeasureAsync(string what, Action<Process, DaemonProcess> fail, bool keeps = false)
@@ -44,10 +44,10 @@ internal sealed class Handover(LoopbackCluster cluster, int rounds)
             await using var next = MembershipClient.Create(new MembershipClientOptions { Endpoint = cluster.Socket(2) });
             await using (await next.Locks.AcquireAsync("connected")) { }
 
-            using var holder = Process.Start(new ProcessStartInfo("dotnet", [typeof(Handover).Assembly.Location, HolderWord, cluster.Socket(1), $"{keeps}"]) { RedirectStandardOutput = true })!;   // null only with a shell
+            using var holder = Process.Start(new ProcessStartInfo("dotnet", [typeof(Handover).Assembly.Location, HolderWord, cluster.Socket(1), $"{keeps}"]) { RedirectStandardOutput = true })!;   // Null only with UseShellExecute.
             await holder.StandardOutput.ReadLineAsync();
-            var waiting = keeps ? null : next.Locks.AcquireAsync(Name);   // asked before the failure; else the lock would be given back
-            if (!keeps) await Eventually.HoldsAsync("somebody waits", FormsWithin, async () => (await next.Locks.ListAsync(Name)).Locks.Any(static known => known.Waiting.Count > 0));
+            var waiting = keeps ? null : next.Locks.AcquireAsync(Name);   // Request a held lock before the failure. A request for a cached lock would make the holder give it up.
+            if (!keeps) await Eventually.HoldsAsync("a client is waiting for the lock", FormsWithin, async () => (await next.Locks.ListAsync(Name)).Locks.Any(static known => known.Waiting.Count > 0));
             var began = Stopwatch.GetTimestamp();
             fail(holder, cluster.Daemon(1));
             await using (await (waiting ?? next.Locks.AcquireAsync(Name))) seconds.Add(Stopwatch.GetElapsedTime(began).TotalSeconds);

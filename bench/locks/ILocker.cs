@@ -3,6 +3,6 @@ namespace Membership.Bench.Locks;
 /// <summary>One client of a lock service.</summary>
 internal interface ILocker : IAsyncDisposable
 {
-    /// <summary>Takes a lock and gives it back; returns how long the taking lasted.</summary>
+    /// <summary>Acquires a lock and releases it. Returns how long the acquisition took.</summary>
     Task<TimeSpan> PairAsync(string name, CancellationToken cancellationToken);
 }

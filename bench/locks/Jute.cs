@@ -4,12 +4,12 @@ using System.Text;
 
 namespace Membership.Bench.Locks;
 
-/// <summary>Writes the encoding of ZooKeeper's messages: big-endian, and a length before all that has one.</summary>
+/// <summary>Writes Jute, ZooKeeper's wire encoding: big-endian integers, and a length prefix before each variable-length value.</summary>
 internal sealed class JuteWriter
 {
     private readonly ArrayBufferWriter<byte> _bytes = new();
 
-    public JuteWriter() => Int(0);   // the length of the frame, known at its end
+    public JuteWriter() => Int(0);   // A placeholder for the frame length, which ToFrame fills in.
 
     public void Int(int value)
     {
@@ -41,7 +41,7 @@ internal sealed class JuteWriter
     }
 }
 
-/// <summary>Reads what <see cref="JuteWriter"/> writes, without the length of the frame.</summary>
+/// <summary>Reads the encoding that <see cref="JuteWriter"/> writes, from a frame without its length prefix.</summary>
 internal sealed class JuteReader(byte[] frame)
 {
     private int _place;

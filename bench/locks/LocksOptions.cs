@@ -2,20 +2,20 @@ using System.Globalization;
 
 namespace Membership.Bench.Locks;
 
-/// <summary>What to measure.</summary>
-/// <param name="Seconds">Of each measurement; null: as long as the mode needs.</param>
-/// <param name="Rounds">Repetitions; null: as many as the mode needs.</param>
+/// <summary>The command-line options of the lock benchmark.</summary>
+/// <param name="Seconds">The duration of each measurement, or null for the mode's default.</param>
+/// <param name="Rounds">The number of repetitions, or null for the mode's default.</param>
 internal sealed record LocksOptions(LocksMode Mode, int? Seconds = null, int? Rounds = null)
 {
     public const string Usage = "usage: locks [--handover | --held N | --contention | --before DIR] [--seconds N] [--rounds N]";
 
-    /// <summary>With <see cref="LocksMode.Held"/>: how many.</summary>
+    /// <summary>The number of locks to hold in mode <see cref="LocksMode.Held"/>.</summary>
     public int Held { get; private init; }
 
-    /// <summary>With <see cref="LocksMode.Before"/>: a clone with the older build.</summary>
+    /// <summary>The clone that holds the older build, in mode <see cref="LocksMode.Before"/>.</summary>
     public string Before { get; private init; } = "";
 
-    /// <summary>Reads the command line; null when it is wrong.</summary>
+    /// <summary>Parses the command line. Returns null if it is invalid.</summary>
     public static LocksOptions? Parse(ReadOnlySpan<string> arguments)
     {
         var options = new LocksOptions(LocksMode.Peers);
@@ -42,7 +42,7 @@ internal sealed record LocksOptions(LocksMode Mode, int? Seconds = null, int? Ro
     }
 }
 
-/// <summary>What this program can do.</summary>
+/// <summary>The measurements that the lock benchmark offers.</summary>
 internal enum LocksMode
 {
     Peers,

@@ -3,7 +3,7 @@ using Membership.Client;
 
 namespace Membership.Bench.Locks;
 
-/// <summary>Locks of Membership; each taking goes through the cluster.</summary>
+/// <summary>A client of Membership's locks. Lock caching is disabled, so every acquisition goes through the cluster.</summary>
 internal sealed class MembershipLocker(string socket) : ILocker
 {
     private readonly MembershipClient _client = MembershipClient.Create(new MembershipClientOptions { Endpoint = socket, KeepsLocks = false });

@@ -5,7 +5,7 @@ using Membership.Namespaces;
 
 namespace Membership.Bench.Locks;
 
-/// <summary>What many held locks cost: memory on each node, and the time until a node that joins knows them all.</summary>
+/// <summary>Measures the cost of many held locks: the memory on each node, and the time that a joining node needs to receive them all.</summary>
 internal sealed class Population(LoopbackCluster cluster, int nodes, int locks)
 {
     private const int AtOnce = 1000;
@@ -18,8 +18,8 @@ internal sealed class Population(LoopbackCluster cluster, int nodes, int locks)
         var before = Resident();
         var began = Stopwatch.GetTimestamp();
         for (var first = 0; first < locks; first += AtOnce) await client.Locks.AcquireAsync([.. Enumerable.Range(first, AtOnce).Select(static number => $"lock/{number:0000000}")]);
-        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{locks} locks taken in {Stopwatch.GetElapsedTime(began).TotalSeconds:0.0} s"));
-        foreach (var (node, after) in Resident().Index()) Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"node {node + 1}: {(after - before[node]) / locks} bytes of memory for each"));
+        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{locks} locks acquired in {Stopwatch.GetElapsedTime(began).TotalSeconds:0.0} s"));
+        foreach (var (node, after) in Resident().Index()) Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"node {node + 1}: {(after - before[node]) / locks} bytes of memory per lock"));
 
         cluster.Kill(nodes);
         await cluster.FormAsync();
@@ -29,9 +29,9 @@ internal sealed class Population(LoopbackCluster cluster, int nodes, int locks)
         await using var joining = MembershipClient.Create(new MembershipClientOptions { Endpoint = cluster.Socket(nodes) });
         var last = $"lock/{locks - 1:0000000}";
         var others = OthersAsync();
-        await Eventually.HoldsAsync("the last lock at the node that joined", Patience, async () => (await joining.Locks.ListAsync(last)).Locks.Count > 0);
+        await Eventually.HoldsAsync("the joining node lists the last lock", Patience, async () => (await joining.Locks.ListAsync(last)).Locks.Count > 0);
         var (joined, other) = (Stopwatch.GetElapsedTime(began), await others);
-        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"a node that joins has them {joined.TotalSeconds:0.00} s after its view; meanwhile another one got a lock after {other.TotalMilliseconds:0} ms"));
+        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"a joining node has all locks {joined.TotalSeconds:0.00} s after it enters the view; during the transfer, a client on another node acquired a lock in {other.TotalMilliseconds:0} ms"));
     }
 
     private async Task<TimeSpan> OthersAsync()

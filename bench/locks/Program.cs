@@ -1,13 +1,13 @@
-// How many locks a second are taken and given back, beside etcd, ZooKeeper and one Redis in the same run. Writes a markdown table.
+// Measures lock acquire/release pairs per second, compared with etcd, ZooKeeper and a single Redis server in the same run. Prints a Markdown table.
 //
 //   dotnet run -c Release --project bench/locks -- [--seconds 5] [--rounds 3]
-//   dotnet run -c Release --project bench/locks -- --handover [--rounds 3]       until the next program has a lock whose holder fails; without etcd
-//   dotnet run -c Release --project bench/locks -- --held 1000000                memory for each, and how soon a node that joins has them; without etcd
-//   dotnet run -c Release --project bench/locks -- --contention [--seconds 60]   what five programs that want the same 1000 names do to everybody else; without etcd, needs root
-//   dotnet run -c Release --project bench/locks -- --before DIR [--seconds 3] [--rounds 11]     whether this build is slower than that of another clone; without etcd
+//   dotnet run -c Release --project bench/locks -- --handover [--rounds 3]       time until the next client gets a failed holder's lock
+//   dotnet run -c Release --project bench/locks -- --held 1000000                memory per lock, and the time to transfer all to a joining node
+//   dotnet run -c Release --project bench/locks -- --contention [--seconds 60]   side effects of 5 clients contending for 1000 locks; needs root
+//   dotnet run -c Release --project bench/locks -- --before DIR [--seconds 3] [--rounds 11]     comparison with the build in another clone
 //
-// Three daemons, three members of etcd (Debian: etcd-server) and three of ZooKeeper (Debian: zookeeper) on the loopback, the data of both in memory; one server of Redis (Debian: redis-server) that writes nothing; no root.
-// They take turns; the first round counts for nobody, then the median.
+// Only the first form needs the other systems. It runs three daemons, three etcd members (Debian: etcd-server) and three ZooKeeper servers (Debian: zookeeper) on the loopback interface, the latter two with their data in memory, and one Redis server (Debian: redis-server) without persistence. It does not need root.
+// The systems are measured in turn. The first round is discarded as warm-up, and the median of the others is reported.
 using Membership.Bench.Builds;
 using Membership.Bench.Locks;
 using Membership.Namespaces;

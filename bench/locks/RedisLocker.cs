@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace Membership.Bench.Locks;
 
-/// <summary>Locks as programs build them on one Redis: a key that is set only where there is none, with an end. No replica, no fencing token, and who waits asks again and again.</summary>
+/// <summary>The usual lock pattern on a single Redis server: SET NX with an expiry. It has no replication and no fencing token, and waiting clients poll.</summary>
 internal sealed class RedisLocker(string socket) : ILocker
 {
     private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
@@ -33,6 +33,6 @@ internal sealed class RedisLocker(string socket) : ILocker
     private async Task<string?> AskAsync(string command, CancellationToken cancellationToken)
     {
         await _socket.SendAsync(System.Text.Encoding.ASCII.GetBytes($"{command}\r\n"), cancellationToken);
-        return await _answers!.ReadLineAsync(cancellationToken);   // it is connected
+        return await _answers!.ReadLineAsync(cancellationToken);   // The caller has connected the socket.
     }
 }

@@ -5,10 +5,10 @@ using Membership.Namespaces;
 
 namespace Membership.Bench.Locks;
 
-/// <summary>How many locks a second two builds give, in turns.</summary>
+/// <summary>Compares the lock throughput of two builds, alternating between them.</summary>
 /// <remarks>
-/// Each build brings its own client: <c>mbr lock bench</c> drives its SDK against its daemons. What a program waits for is both together, and a change of the SDK alone would not be seen otherwise.
-/// Daemons are new in each round, for what the runtime compiled in one of them stays with it.
+/// Each build uses its own client: <c>mbr lock bench</c> runs that build's SDK against that build's daemons. An application's latency includes both, and a regression in the SDK alone would otherwise go unnoticed.
+/// The daemons are restarted for each round, because the JIT compiler's decisions persist for the life of a process.
 /// </remarks>
 internal sealed class TwoBuilds(BuiltCopy before, BuiltCopy now, int rounds, int seconds)
 {
@@ -16,7 +16,7 @@ internal sealed class TwoBuilds(BuiltCopy before, BuiltCopy now, int rounds, int
     private const int WarmUpSeconds = 2;
     private const double LeastRate = 0.1, LeastMicroseconds = 1;
 
-    /// <summary>After its time; a busy machine starts programs slowly.</summary>
+    /// <summary>How long <c>mbr lock bench</c> may run beyond its measurement time. A busy host starts processes slowly.</summary>
     private static readonly TimeSpan EndsWithin = TimeSpan.FromMinutes(1);
 
     private static readonly (string Name, string[] Arguments)[] Cases =
@@ -26,7 +26,7 @@ internal sealed class TwoBuilds(BuiltCopy before, BuiltCopy now, int rounds, int
         ("16 clients, one name", ["--clients", "16", "--same-name"]),
     ];
 
-    /// <summary>Returns the exit code: 1 when a row is slower.</summary>
+    /// <summary>Runs the comparison and returns the exit code, which is 1 if this build is slower in any row.</summary>
     public async Task<int> RunAsync()
     {
         Console.WriteLine($"before: {before.Version}, now: {now.Version}; {rounds} rounds of {seconds} s for each case\n");
@@ -34,7 +34,7 @@ internal sealed class TwoBuilds(BuiltCopy before, BuiltCopy now, int rounds, int
         for (var round = 0; round < rounds; round++)
         {
             foreach (var series in Turns.Of(round)) await MeasureAsync(comparison, round, series);
-            Console.Error.WriteLine($"round {round + 1} of {rounds} is over");
+            Console.Error.WriteLine($"round {round + 1} of {rounds} finished");
         }
 
         return comparison.Write(Console.Out);
@@ -45,13 +45,13 @@ internal sealed class TwoBuilds(BuiltCopy before, BuiltCopy now, int rounds, int
         var build = series == Series.Now ? now : before;
         await using var cluster = new LoopbackCluster(Nodes) { Program = build.Daemon };
         await cluster.StartAllAsync();
-        // Both: one client alone takes other ways through the daemons, and whichever case comes first would measure how they are compiled.
+        // Warm up with both client counts. A single client takes different code paths in the daemon, and without a warm-up the first case would measure JIT compilation.
         Take(build, cluster, WarmUpSeconds, ["--clients", "32"]);
         Take(build, cluster, WarmUpSeconds, ["--clients", "1"]);
         foreach (var (name, arguments) in Cases)
         {
             var (pairs, median) = Take(build, cluster, seconds, arguments);
-            if (pairs == 0) continue;   // nobody had a lock, so there is no median
+            if (pairs == 0) continue;   // No lock was acquired, so there is no median.
             comparison.Add(new Measure($"{name}: pairs/s", IsMoreBetter: true, LeastRate), round, series, pairs);
             comparison.Add(new Measure($"{name}: p50 µs", IsMoreBetter: false, LeastMicroseconds), round, series, median);
         }

@@ -4,13 +4,13 @@ using Membership.Namespaces;
 
 namespace Membership.Bench.Locks;
 
-/// <summary>Three servers of ZooKeeper on the loopback, with their data in memory.</summary>
+/// <summary>A ZooKeeper ensemble on the loopback interface, with its data directories in memory (/dev/shm).</summary>
 internal sealed class ZooKeeperCluster : IDisposable
 {
-    /// <summary>Where Debian's package has the server; it names all others that it needs.</summary>
+    /// <summary>The path of the server's JAR file in the Debian package. The JAR references all its dependencies.</summary>
     private const string Archive = "/usr/share/java/zookeeper.jar";
 
-    private const int PortMin = 32_400;   // above those of etcd
+    private const int PortMin = 32_400;   // Above the ports of etcd.
 
     private static readonly TimeSpan FormsWithin = TimeSpan.FromMinutes(1);
 
@@ -27,7 +27,7 @@ internal sealed class ZooKeeperCluster : IDisposable
             File.WriteAllText(Path.Combine(folder, "myid"), $"{server}");
             File.WriteAllLines(settings, ["tickTime=2000", "initLimit=10", "syncLimit=5", "maxClientCnxns=0", "admin.enableServer=false", $"dataDir={folder}", "clientPortAddress=127.0.0.1", $"clientPort={Port(server)}", .. all]);
             string[] arguments = ["-Xmx512m", "-Dzookeeper.jmx.log4j.disable=true", "-cp", Archive, "org.apache.zookeeper.server.quorum.QuorumPeerMain", settings];
-            var started = Process.Start(new ProcessStartInfo("java", arguments) { RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = folder })!;   // null only with a shell
+            var started = Process.Start(new ProcessStartInfo("java", arguments) { RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = folder })!;   // Null only with UseShellExecute.
             started.BeginOutputReadLine();
             started.BeginErrorReadLine();
             _servers.Add(started);
@@ -38,13 +38,13 @@ internal sealed class ZooKeeperCluster : IDisposable
 
     public static int Port(int server) => PortMin + server;
 
-    /// <summary>Returns when each server answers: until they have a leader they refuse everybody.</summary>
+    /// <summary>Waits until every server responds. The servers reject all clients until they have elected a leader.</summary>
     public async Task FormAsync()
     {
         for (var server = 1; server <= _servers.Count; server++)
         {
             var port = Port(server);
-            await Eventually.HoldsAsync($"an answer of ZooKeeper at port {port}", FormsWithin, () => AnswersAsync(port));
+            await Eventually.HoldsAsync($"ZooKeeper responds on port {port}", FormsWithin, () => AnswersAsync(port));
         }
     }
 

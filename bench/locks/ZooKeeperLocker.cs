@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Membership.Bench.Locks;
 
-/// <summary>Locks of ZooKeeper by its own recipe: a numbered entry below the name for each who wants it, the lowest has it, and each waits for the one before to go.</summary>
+/// <summary>A client that implements ZooKeeper's standard lock recipe. Each contender creates a sequential znode under the lock's name. The lowest holds the lock, and the others wait for their predecessor's deletion.</summary>
 internal sealed class ZooKeeperLocker(int port) : ILocker
 {
     private readonly ZooKeeperSession _session = new();
@@ -26,7 +26,7 @@ internal sealed class ZooKeeperLocker(int port) : ILocker
 
     public ValueTask DisposeAsync() => _session.DisposeAsync();
 
-    /// <summary>Who is next before an entry; null: nobody, and the lock is its own.</summary>
+    /// <summary>Returns the znode that immediately precedes this client's znode, or null if there is none and the client holds the lock.</summary>
     private async Task<string?> BeforeAsync(string name, string own, CancellationToken cancellationToken)
     {
         var all = (await _session.ChildrenAsync($"/{name}", cancellationToken)).Select(child => $"/{name}/{child}");

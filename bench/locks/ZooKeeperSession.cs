@@ -3,13 +3,13 @@ using System.Net.Sockets;
 
 namespace Membership.Bench.Locks;
 
-/// <summary>As much of ZooKeeper's protocol as taking a lock needs, one question at a time.</summary>
+/// <summary>A minimal ZooKeeper client that implements only what the lock recipe needs, with one request in flight at a time.</summary>
 internal sealed class ZooKeeperSession : IAsyncDisposable
 {
-    /// <summary>An entry that stays until somebody deletes it.</summary>
+    /// <summary>The create mode for a znode that exists until it is deleted.</summary>
     public const int Lasting = 0;
 
-    /// <summary>An entry that ends with its session, and whose name ends with the next number.</summary>
+    /// <summary>The create mode for a znode that is deleted when its session ends, and whose name gets a sequence number as its suffix.</summary>
     public const int OfSessionAndNumbered = 3;
 
     private const int TimeoutMs = 30_000;
@@ -30,7 +30,7 @@ internal sealed class ZooKeeperSession : IAsyncDisposable
     private Stream? _stream;
     private int _lastNumber;
 
-    /// <summary>Kinds of questions.</summary>
+    /// <summary>ZooKeeper's request types.</summary>
     private enum Ask
     {
         Create = 1,
@@ -46,17 +46,17 @@ internal sealed class ZooKeeperSession : IAsyncDisposable
         await _socket.ConnectAsync(IPAddress.Loopback, port, cancellationToken);
         _stream = new BufferedStream(new NetworkStream(_socket));
         var hello = new JuteWriter();
-        hello.Int(0);    // version
-        hello.Long(0);   // has seen nothing
+        hello.Int(0);    // Protocol version.
+        hello.Long(0);   // Last zxid seen: none.
         hello.Int(TimeoutMs);
-        hello.Long(0);   // a new session
+        hello.Long(0);   // Session id: 0 requests a new session.
         hello.Blob(new byte[PasswordBytes]);
         hello.Flag(false);
         await _socket.SendAsync(hello.ToFrame(), cancellationToken);
         await ReadAsync(cancellationToken);
     }
 
-    /// <summary>Returns the name of the entry, with its number where it has one. One that is there already is left as it is.</summary>
+    /// <summary>Creates a znode and returns its path, including the sequence number if it has one. An existing znode is left unchanged.</summary>
     public async Task<string> CreateAsync(string path, int kind, CancellationToken cancellationToken)
     {
         var (error, answer) = await AskAsync(
@@ -65,7 +65,7 @@ internal sealed class ZooKeeperSession : IAsyncDisposable
             {
                 question.Text(path);
                 question.Blob([]);
-                question.Int(1);   // right: everybody may do everything
+                question.Int(1);   // One ACL entry, which grants all permissions to everyone.
                 question.Int(AllPermissions);
                 question.Text("world");
                 question.Text("anyone");
@@ -84,7 +84,7 @@ internal sealed class ZooKeeperSession : IAsyncDisposable
         },
         cancellationToken);
 
-    /// <summary>True: <see cref="ChangedAsync"/> will return when that is no longer so.</summary>
+    /// <summary>Returns whether a znode exists, and sets a watch on it. After a result of true, <see cref="ChangedAsync"/> returns when the znode is deleted.</summary>
     public async Task<bool> ExistsAsync(string path, CancellationToken cancellationToken) => (await AskAsync(Ask.Exists, question => Watch(question, path, true), cancellationToken)).Error != NoSuchEntry;
 
     public async Task<IReadOnlyList<string>> ChildrenAsync(string path, CancellationToken cancellationToken)
@@ -95,7 +95,7 @@ internal sealed class ZooKeeperSession : IAsyncDisposable
         return children;
     }
 
-    /// <summary>Waits for the event that <see cref="ExistsAsync"/> asked for, and keeps the session alive meanwhile.</summary>
+    /// <summary>Waits for the watch that <see cref="ExistsAsync"/> set to fire, and sends pings to keep the session alive.</summary>
     public async Task ChangedAsync(string path, CancellationToken cancellationToken)
     {
         while (!_changed.Remove(path))
@@ -132,7 +132,7 @@ internal sealed class ZooKeeperSession : IAsyncDisposable
             var (answered, error, answer) = Take(await ReadAsync(cancellationToken));
             if (answered != number) continue;
             if (error is 0 or NoSuchEntry or EntryExists) return (error, answer);
-            throw new IOException($"ZooKeeper answers {kind} with error {error}");
+            throw new IOException($"ZooKeeper request {kind} failed with error {error}");
         }
     }
 
@@ -145,15 +145,15 @@ internal sealed class ZooKeeperSession : IAsyncDisposable
         await _socket.SendAsync(question.ToFrame(), cancellationToken);
     }
 
-    /// <summary>Reads the head of an answer, and keeps what is no answer but an event.</summary>
+    /// <summary>Reads the header of a response. If the frame is a watch event, records its path.</summary>
     private (int Number, int Error, JuteReader Answer) Take(JuteReader answer)
     {
         var number = answer.Int();
-        answer.Long();   // how far the server is
+        answer.Long();   // The server's zxid.
         var error = answer.Int();
         if (number != EventNumber) return (number, error, answer);
-        answer.Int();   // what happened
-        answer.Int();   // state of the session
+        answer.Int();   // The event type.
+        answer.Int();   // The session state.
         _changed.Add(answer.Text());
         return (number, error, answer);
     }
@@ -161,7 +161,7 @@ internal sealed class ZooKeeperSession : IAsyncDisposable
     private async Task<JuteReader> ReadAsync(CancellationToken cancellationToken)
     {
         var length = new byte[sizeof(int)];
-        await _stream!.ReadExactlyAsync(length, cancellationToken);   // it is open
+        await _stream!.ReadExactlyAsync(length, cancellationToken);   // The session has been opened.
         var frame = new byte[new JuteReader(length).Int()];
         await _stream.ReadExactlyAsync(frame, cancellationToken);
         return new JuteReader(frame);

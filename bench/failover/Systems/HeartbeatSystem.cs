@@ -2,7 +2,7 @@ using Membership.Namespaces;
 
 namespace Membership.Bench.Failover.Systems;
 
-/// <summary>heartbeat with its own resource manager, the address on one of two machines.</summary>
+/// <summary>Linux-HA heartbeat with its built-in resource manager (haresources), on two machines.</summary>
 internal sealed record HeartbeatSystem() : FailoverSystem("heartbeat", "heartbeat, keepalive 1 s, deadtime 5 s, two machines", Machines: 2)
 {
     public override IReadOnlyList<(string File, string Package)> Needs =>

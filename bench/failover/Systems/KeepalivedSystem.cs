@@ -1,7 +1,7 @@
 namespace Membership.Bench.Failover.Systems;
 
-/// <summary>keepalived: the first machine is preferred and takes the address back. Its messages name the first one of several addresses, as its manual advises.</summary>
-/// <param name="IsFast">VRRP version 3 with a message every 0.1 s instead of version 2 with one every second.</param>
+/// <summary>keepalived, with the first machine preferred and automatic failback. With several virtual IPs, the advertisements list only the first, as the keepalived manual advises.</summary>
+/// <param name="IsFast">Whether to use VRRPv3 with an advertisement every 0.1 s, instead of VRRPv2 with one every second.</param>
 internal sealed record KeepalivedSystem(bool IsFast)
     : FailoverSystem(IsFast ? "keepalived-fast" : "keepalived", IsFast ? "keepalived, VRRPv3, adverts every 0.1 s, two machines" : "keepalived, VRRPv2, adverts every second (default), two machines", Machines: 2)
 {

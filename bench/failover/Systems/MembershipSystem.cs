@@ -5,29 +5,29 @@ using Membership.Namespaces;
 
 namespace Membership.Bench.Failover.Systems;
 
-/// <summary>What runs with the address.</summary>
+/// <summary>The resources that are colocated with the virtual IP.</summary>
 internal enum Group
 {
-    /// <summary>Nothing.</summary>
+    /// <summary>The virtual IP is the only resource.</summary>
     None,
 
-    /// <summary>Three programs, one after the other; the address starts last and stops first.</summary>
+    /// <summary>Three processes that start in sequence. The virtual IP starts last and stops first.</summary>
     Ordinary,
 
-    /// <summary>The same, and nothing of it may ever run twice.</summary>
+    /// <summary>The three processes and the virtual IP are all exclusive: none may ever run on two nodes at once.</summary>
     Exclusive,
 }
 
-/// <summary>This project's own daemon with one of its timing profiles.</summary>
+/// <summary>Membership itself, with one of its timing profiles.</summary>
 internal sealed record MembershipSystem(string Timing, Group Group = Group.None)
     : FailoverSystem($"membership-{Timing}{NameOf(Group)}", $"Membership, profile {Timing}, majority of three machines{TitleOf(Group)}", Machines: 3)
 {
     private const string Address = "web-ip";
 
-    /// <summary>Two machines, both of which serve while they do not see each other.</summary>
+    /// <summary>Whether the cluster has two nodes that both serve the virtual IP during a partition.</summary>
     public bool IsPair { get; init; }
 
-    /// <summary>Each machine has a power device, and the address is exclusive.</summary>
+    /// <summary>Whether each machine has a fence device and the virtual IP is exclusive.</summary>
     public bool HasPowerDevices { get; init; }
 
     public override FailoverSystem? For(Setup setup) => setup switch
@@ -38,17 +38,17 @@ internal sealed record MembershipSystem(string Timing, Group Group = Group.None)
         _ => base.For(setup),
     };
 
-    /// <summary>What the others run with.</summary>
+    /// <summary>The name of the first resource of the group. The other resources are colocated with it.</summary>
     private string First => Group == Group.None ? Address : "one";
 
-    /// <summary>What runs; null: the build of this clone.</summary>
+    /// <summary>The build to run, or null for the build of this clone.</summary>
     public BuiltCopy? Build { get; init; }
 
     private BuiltCopy Programs => Build ?? BuiltCopy.Now;
 
     public override IReadOnlyList<(string File, string Package)> Needs => [];
 
-    /// <summary>A node whose memberships keep ending within 5 s is held out on purpose; the rounds of this measurement shall not look like that.</summary>
+    /// <summary>The minimum uptime before a failure. The cluster holds down a node that repeatedly drops out within 5 s of joining (flapping), and the rounds must not trigger that.</summary>
     public override TimeSpan Rest => TimeSpan.FromSeconds(5.5);
 
     public override void Install(TestBed bed, Machine machine)
@@ -65,14 +65,14 @@ internal sealed record MembershipSystem(string Timing, Group Group = Group.None)
               {{Resources(bed)}}
 
             """);
-        machine.Write("/dead", "on off\n");   // its device only tells: nobody is switched here
+        machine.Write("/dead", "on off\n");   // The fake fence device only reports the power state. It ignores "on" and "off".
         machine.Write("/cluster.key", $"1 active {Convert.ToBase64String(SHA256.HashData("bench"u8))}\n");
     }
 
     public override string Boot(TestBed bed, Machine machine) =>
         $"'{Programs.Daemon}' --config '{machine.Folder}/membership.yaml' --node {machine.Name} --state-dir '{machine.Folder}/state' --socket '{machine.Folder}/api.sock' >> /var/log/membershipd.log 2>&1 &";
 
-    /// <summary>The keeper lives on: it is another program, and the one that lets go.</summary>
+    /// <summary>Returns only membershipd. The keeper is a separate program that must survive the failure, because it releases the resources.</summary>
     public override IReadOnlyList<int> Daemon(Machine machine) => machine.Processes("membershipd");
 
     public override bool IsSettled(TestBed bed, Machine owner) => Members(owner) == Machines;
@@ -84,8 +84,8 @@ internal sealed record MembershipSystem(string Timing, Group Group = Group.None)
     private static string TitleOf(Group group) => group switch
     {
         Group.None => "",
-        Group.Ordinary => "; the address runs with three programs",
-        _ => "; the address runs with three programs, all exclusive",
+        Group.Ordinary => "; the virtual IP is colocated with three processes",
+        _ => "; the virtual IP is colocated with three processes, all exclusive",
     };
 
     private static string Fence(Machine machine) =>
@@ -95,7 +95,7 @@ internal sealed record MembershipSystem(string Timing, Group Group = Group.None)
     {
         var address = $"- {{ name: {Address}, type: ip, address: {bed.Addresses[0]}/24";
         if (IsPair) return address + ", split: serve-both }";
-        // All on one machine: without a preference they would be spread over all.
+        // Keep all virtual IPs on one machine. Without a preference they would be spread across the cluster.
         if (Addresses > 1) return string.Join("\n  ", bed.Addresses.Select((each, place) => $"- {{ name: {Address}-{place}, type: ip, address: {each}/24, prefer: [{string.Join(", ", bed.Machines.Select(machine => machine.Name))}] }}"));
         if (Group == Group.None) return address + (HasPowerDevices ? ", exclusive: true }" : " }");
         var isExclusive = Group == Group.Exclusive ? ", exclusive: true" : "";
@@ -111,6 +111,6 @@ internal sealed record MembershipSystem(string Timing, Group Group = Group.None)
         return status.RootElement.GetProperty("view").GetProperty("members").GetArrayLength();
     }
 
-    /// <summary>Runs <c>mbr</c> on a machine; empty when its daemon does not answer.</summary>
+    /// <summary>Runs <c>mbr</c> on a machine and returns its output, which is empty if the daemon does not respond.</summary>
     private string Ask(Machine machine, string command) => machine.Run($"'{Programs.Cli}' {command} --socket '{machine.Folder}/api.sock'");
 }

@@ -2,7 +2,7 @@ using Membership.Namespaces;
 
 namespace Membership.Bench.Failover.Systems;
 
-/// <summary>pacemaker on corosync, without fencing, as there is no device for it here.</summary>
+/// <summary>Pacemaker on corosync, with fencing disabled because the test bed has no fence device for it.</summary>
 internal sealed record PacemakerSystem() : FailoverSystem("pacemaker", "pacemaker with corosync, token 1 s, no fencing, majority of three machines", Machines: 3)
 {
     private const string Resource = "web-ip";
@@ -54,7 +54,7 @@ internal sealed record PacemakerSystem() : FailoverSystem("pacemaker", "pacemake
 
     public override async Task PrepareAsync(TestBed bed, CancellationToken cancellationToken)
     {
-        await TestBed.UntilAsync("all machines online in pacemaker", FirstElection, () => AreOnline(bed, bed.Machines[0]), cancellationToken, TestBed.SlowPace);
+        await TestBed.UntilAsync("all nodes to be online in Pacemaker", FirstElection, () => AreOnline(bed, bed.Machines[0]), cancellationToken, TestBed.SlowPace);
         bed.Machines[0].Run($"""
             crm_attribute --name stonith-enabled --update false
             crm_attribute --type rsc_defaults --name resource-stickiness --update 100

@@ -1,6 +1,6 @@
 namespace Membership.Bench.Failover.Systems;
 
-/// <summary>ucarp: the first machine is preferred and takes the address back.</summary>
+/// <summary>ucarp, with the first machine preferred and automatic failback.</summary>
 internal sealed record UcarpSystem() : FailoverSystem("ucarp", "ucarp, adverts every second (default), two machines", Machines: 2)
 {
     private const UnixFileMode Program = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;

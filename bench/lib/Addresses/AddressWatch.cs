@@ -7,10 +7,10 @@ using Membership.Namespaces;
 
 namespace Membership.Bench.Addresses;
 
-/// <summary>Asks for some addresses all the time, one after the other: a client pings them, and a second machine asks by ARP who has them.</summary>
+/// <summary>Continuously probes virtual IPs in rotation. A client host pings them, and a second host sends ARP probes to find out which machines hold them.</summary>
 /// <remarks>
-/// The client pings through its kernel, so it finds the next owner as any client does: by what that owner announces. The answers to the ARP questions would help it,
-/// therefore somebody else asks them.
+/// The client pings through its kernel, so it learns of a new owner as a real client does: from that owner's gratuitous ARP. Replies to the ARP probes would
+/// refresh the client's ARP cache and distort the result, so a separate host sends them.
 /// </remarks>
 internal sealed class AddressWatch : IDisposable
 {
@@ -31,8 +31,8 @@ internal sealed class AddressWatch : IDisposable
     private readonly List<Question> _asked = [];
     private volatile bool _isOver;
 
-    /// <summary>Begins to ask.</summary>
-    /// <param name="pingEvery">Between two pings, whatever their addresses.</param>
+    /// <summary>Starts probing.</summary>
+    /// <param name="pingEvery">The interval between two consecutive pings, across all addresses.</param>
     public AddressWatch(VirtualNetwork network, int client, int asker, IReadOnlyList<IPAddress> addresses, TimeSpan pingEvery)
     {
         _pingEvery = pingEvery;
@@ -46,7 +46,7 @@ internal sealed class AddressWatch : IDisposable
         _threads = [Run(SendPings), Run(ReadAnswers), Run(AskByArp), Run(ReadArp)];
     }
 
-    /// <summary>What was asked since a moment, with the answers so far.</summary>
+    /// <summary>Returns the pings and ARP probes sent since a timestamp, with the replies received so far.</summary>
     public Answers Since(long at)
     {
         Ping[] pings;
@@ -59,7 +59,7 @@ internal sealed class AddressWatch : IDisposable
         static int First<T>(List<T> all, Predicate<T> isSince) => all.FindLastIndex(one => !isSince(one)) + 1;
     }
 
-    /// <summary>Ends the asking.</summary>
+    /// <summary>Stops probing.</summary>
     public void Dispose()
     {
         _isOver = true;
@@ -71,7 +71,7 @@ internal sealed class AddressWatch : IDisposable
 
     private static Thread Run(Action loop)
     {
-        // A thread of its own each: what waits for the thread pool is late.
+        // Each loop gets a dedicated thread, because waiting for the thread pool would distort the timing.
         var thread = new Thread(() =>
         {
             Priority.PreferThisThread();
@@ -98,12 +98,12 @@ internal sealed class AddressWatch : IDisposable
 
             BinaryPrimitives.WriteUInt16BigEndian(packet, EchoRequest);
             BinaryPrimitives.WriteUInt16BigEndian(packet.AsSpan(2), Checksum(EchoRequest, number));
-            BinaryPrimitives.WriteUInt32BigEndian(packet.AsSpan(4), number);   // identifier and sequence number in one
+            BinaryPrimitives.WriteUInt32BigEndian(packet.AsSpan(4), number);   // Fills both the ICMP identifier and the sequence number.
             _pings.SendTo(packet, new IPEndPoint(_addresses[address], 0));
         });
     }
 
-    /// <summary>The Internet checksum over the type and the number.</summary>
+    /// <summary>Computes the Internet checksum over the ICMP type and the ping number.</summary>
     private static ushort Checksum(ushort type, uint number)
     {
         var sum = type + (number >> 16) + (number & 0xffff);
@@ -127,8 +127,8 @@ internal sealed class AddressWatch : IDisposable
     });
 
     /// <summary>
-    /// Asks everybody without saying who asks, as machines do that look whether an address is free: each machine that has it answers, and remembers nothing. The number of the question
-    /// stands in the card's address that the answer is to go to, and so comes back with it.
+    /// Broadcasts ARP probes without a sender IP, as duplicate address detection does. Every machine that holds the address replies, and none updates its ARP cache.
+    /// The probe number is encoded in the sender hardware address, so the reply carries it back.
     /// </summary>
     private void AskByArp()
     {
@@ -187,11 +187,11 @@ internal sealed class AddressWatch : IDisposable
             }
             catch (SocketException)
             {
-                // Nobody has the address at the moment, or the machine is too busy: the question stays without an answer, which is what counts.
+                // No machine holds the address right now, or the host is overloaded. The probe stays unanswered, which is what the benchmark measures.
             }
 
             if (pace * next - Stopwatch.GetElapsedTime(started) is { Ticks: > 0 } rest) Thread.Sleep(rest);
-            else next = Stopwatch.GetElapsedTime(started).Ticks / pace.Ticks;   // late: the questions that were missed are not made up for
+            else next = Stopwatch.GetElapsedTime(started).Ticks / pace.Ticks;   // Behind schedule: skip the missed probes.
         }
     }
 

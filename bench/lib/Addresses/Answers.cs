@@ -2,21 +2,21 @@ using System.Diagnostics;
 
 namespace Membership.Bench.Addresses;
 
-/// <summary>One ping of an address. Times are timestamps of <see cref="Stopwatch"/>; 0 means no answer.</summary>
-/// <param name="Address">Which, as a number from 0.</param>
+/// <summary>One ping of a virtual IP. Times are <see cref="Stopwatch"/> timestamps, and 0 means that there was no reply.</summary>
+/// <param name="Address">The zero-based index of the virtual IP.</param>
 internal readonly record struct Ping(int Address, long SentAt, long AnsweredAt, ulong Card);
 
-/// <summary>One question who has an address, with the first two machines that answered it; 0 means nobody.</summary>
-/// <param name="Address">Which, as a number from 0.</param>
+/// <summary>One ARP probe for a virtual IP, with the MAC addresses of the first two machines that replied. 0 means no reply.</summary>
+/// <param name="Address">The zero-based index of the virtual IP.</param>
 internal readonly record struct Question(int Address, long AskedAt, ulong First, ulong Second);
 
-/// <summary>What a client and an asking neighbour saw of some addresses from a moment until <paramref name="until"/>. Of several the worst counts.</summary>
+/// <summary>The results of the pings and ARP probes in a period that ends at <paramref name="until"/>. With several virtual IPs, times refer to the worst one.</summary>
 internal sealed class Answers(IReadOnlyList<Ping> pings, IReadOnlyList<Question> questions, int addresses, long until)
 {
-    /// <summary>An answer may be on its way for so long before it is missed.</summary>
+    /// <summary>How long a reply may be in flight before it counts as lost.</summary>
     private static readonly long Grace = Clock.Ticks(TimeSpan.FromMilliseconds(50));
 
-    /// <summary>The machine that alone answered nearly all questions, about all addresses, or null.</summary>
+    /// <summary>Returns the MAC address of the only machine that replied to ARP probes, if it answered nearly all probes for all virtual IPs. Otherwise returns null.</summary>
     public ulong? OnlyOwner()
     {
         const double Nearly = 0.9;
@@ -26,14 +26,14 @@ internal sealed class Answers(IReadOnlyList<Ping> pings, IReadOnlyList<Question>
         return owners.Length >= Nearly * asked.Length && owners.Distinct().Count() == 1 ? owners[0] : null;
     }
 
-    /// <summary>Time from a moment until all addresses have answered a ping by another machine than this one; null while one has not.</summary>
+    /// <summary>Returns the time until every virtual IP has answered a ping from a machine other than <paramref name="otherThan"/>, or null if one has not answered yet.</summary>
     public TimeSpan? FirstAnswer(long since, ulong otherThan)
     {
         var first = pings.Where(ping => ping.AnsweredAt >= since && ping.Card != otherThan).GroupBy(ping => ping.Address, (_, answered) => answered.Min(ping => ping.AnsweredAt)).ToArray();
         return first.Length < addresses ? null : Stopwatch.GetElapsedTime(since, first.Max());
     }
 
-    /// <summary>The longest time without an answer to any ping of an address since a moment.</summary>
+    /// <summary>Returns the longest gap between the ping replies of any one virtual IP since a timestamp.</summary>
     public TimeSpan LongestSilence(long since) => Enumerable.Range(0, addresses).Max(address => LongestSilence(address, since));
 
     private TimeSpan LongestSilence(int address, long since)
@@ -50,13 +50,13 @@ internal sealed class Answers(IReadOnlyList<Ping> pings, IReadOnlyList<Question>
         return longest;
     }
 
-    /// <summary>Pings that were never answered.</summary>
+    /// <summary>Counts the pings that got no reply.</summary>
     public int Lost() => pings.Count(ping => ping.SentAt < until - Grace && ping.AnsweredAt == 0);
 
-    /// <summary>Two machines answer to the very end.</summary>
+    /// <summary>Returns whether two machines were still replying for the same virtual IP at the end of the period.</summary>
     public bool EndsWithTwoOwners() => questions.Any(question => question.Second != 0 && question.AskedAt > until - 2 * Grace);
 
-    /// <summary>How long two machines answered the same questions: the time from each such question to the next one about the same address, added up.</summary>
+    /// <summary>Returns the split-brain time: the sum of the intervals from each ARP probe that two machines answered to the next probe for the same virtual IP.</summary>
     public TimeSpan TwoOwners() => questions.GroupBy(question => question.Address, (_, asked) => TwoOwners([.. asked])).DefaultIfEmpty(TimeSpan.Zero).Max();
 
     private TimeSpan TwoOwners(Question[] asked)

@@ -4,14 +4,14 @@ using System.Net.Sockets;
 
 namespace Membership.Bench.Addresses;
 
-/// <summary>A network card as the target of whole Ethernet frames (packet(7)).</summary>
+/// <summary>A link-layer socket address for sending raw Ethernet frames through a network interface. See packet(7).</summary>
 internal sealed class LinkEndPoint(int card, ushort protocol) : EndPoint
 {
     private const int Bytes = 20;
 
     public override AddressFamily AddressFamily => AddressFamily.Packet;
 
-    /// <summary>A socket of the family <see cref="AddressFamily.Packet"/> takes the protocol in network order.</summary>
+    /// <summary>Converts an EtherType to network byte order, as an <see cref="AddressFamily.Packet"/> socket expects it.</summary>
     public static ProtocolType Protocol(ushort protocol) => (ProtocolType)BinaryPrimitives.ReverseEndianness(protocol);
 
     public override SocketAddress Serialize()

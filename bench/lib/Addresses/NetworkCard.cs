@@ -3,7 +3,7 @@ using Membership.Namespaces;
 
 namespace Membership.Bench.Addresses;
 
-/// <summary>A network card of a namespace.</summary>
+/// <summary>A network interface in a network namespace.</summary>
 internal sealed class NetworkCard
 {
     public NetworkCard(string networkNamespace, string name)
@@ -13,13 +13,13 @@ internal sealed class NetworkCard
         Address = Convert.FromHexString(lines[1].Replace(":", "", StringComparison.Ordinal));
     }
 
-    /// <summary>The kernel's number for it.</summary>
+    /// <summary>The kernel's interface index.</summary>
     public int Index { get; }
 
-    /// <summary>Its Ethernet address.</summary>
+    /// <summary>The interface's MAC address.</summary>
     public byte[] Address { get; }
 
-    /// <summary>The Ethernet address at the beginning of some bytes as a number; never 0 for a card.</summary>
+    /// <summary>Reads the MAC address in the first six bytes as a number. The result is never 0 for a real interface.</summary>
     public static ulong Number(ReadOnlySpan<byte> bytes)
     {
         ulong number = 0;

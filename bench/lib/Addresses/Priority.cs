@@ -3,10 +3,10 @@ using System.Runtime.InteropServices;
 
 namespace Membership.Bench.Addresses;
 
-/// <summary>Who gets a processor first.</summary>
+/// <summary>Sets the scheduling priority of threads.</summary>
 internal static partial class Priority
 {
-    /// <summary>The calling thread gets one before others do.</summary>
+    /// <summary>Raises the scheduling priority of the calling thread.</summary>
     public static void PreferThisThread()
     {
         const int Process = 0, ThisThread = 0, Nice = -15;

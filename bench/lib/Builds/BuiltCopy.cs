@@ -2,26 +2,26 @@ using Membership.Namespaces;
 
 namespace Membership.Bench.Builds;
 
-/// <summary>The programs of one build.</summary>
+/// <summary>The paths of the executables of one build.</summary>
 internal sealed record BuiltCopy(string Daemon, string Cli)
 {
     private static readonly string[] Programs = ["membershipd", "mbr", "membership-keeper"];
 
-    /// <summary>Those of this clone, built now if its sources are newer.</summary>
+    /// <summary>The executables of this clone. They are rebuilt first if the sources are newer.</summary>
     public static BuiltCopy Now => new(DaemonProgram.Daemon, DaemonProgram.Cli);
 
-    /// <summary>What they say of themselves.</summary>
+    /// <summary>The version that <c>mbr --version</c> prints.</summary>
     public string Version => Command.Run(Cli, "--version").Trim();
 
-    /// <summary>Those of another clone.</summary>
-    /// <exception cref="IncompleteCopyException">It is none in which <c>./mbr</c> was run.</exception>
+    /// <summary>Finds the executables in another clone of this repository.</summary>
+    /// <exception cref="IncompleteCopyException">The directory is not a clone that has been built by running <c>./mbr</c>.</exception>
     public static BuiltCopy Of(string clone)
     {
         var built = Path.GetFullPath(Path.Combine(clone, ".build", "current"));
-        if (!Directory.Exists(clone)) throw new IncompleteCopyException($"there is no folder {clone}");
+        if (!Directory.Exists(clone)) throw new IncompleteCopyException($"directory not found: {clone}");
         var missing = Programs.Where(program => !File.Exists(ProgramIn(built, program))).ToList();
-        if (missing.Count > 0) throw new IncompleteCopyException($"{built} has no {string.Join(", no ", missing)}: run ./mbr once in {clone}, a clone of this project");
-        // The folder itself, not the link to it: a build in that clone shall change nothing here.
+        if (missing.Count > 0) throw new IncompleteCopyException($"{built} lacks {string.Join(", ", missing)}. Run ./mbr once in {clone} to build it; that directory must be a clone of this repository");
+        // Resolve the symbolic link, so that a later build in that clone does not affect the running benchmark.
         built = Directory.ResolveLinkTarget(built, returnFinalTarget: true)?.FullName ?? built;
         return new BuiltCopy(ProgramIn(built, Programs[0]), ProgramIn(built, Programs[1]));
     }
@@ -29,5 +29,5 @@ internal sealed record BuiltCopy(string Daemon, string Cli)
     private static string ProgramIn(string built, string program) => Path.Combine(built, program, program);
 }
 
-/// <summary>A folder is no clone with a build in it; the message says what is missing.</summary>
+/// <summary>Thrown when a directory is not a clone with a complete build. The message names what is missing.</summary>
 internal sealed class IncompleteCopyException(string message) : Exception(message);

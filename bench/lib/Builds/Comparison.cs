@@ -2,24 +2,24 @@ using System.Globalization;
 
 namespace Membership.Bench.Builds;
 
-/// <summary>Everything that two builds were measured by, row by row, and the table of it.</summary>
-/// <param name="rounds">How many were asked for.</param>
+/// <summary>Collects the measurements of two builds and prints the comparison table, with one row per metric.</summary>
+/// <param name="rounds">The requested number of rounds.</param>
 internal sealed class Comparison(int rounds)
 {
-    /// <summary>With so many, chance calls one row in 500 slower where a build is compared with itself; with 5 it is one in 25.</summary>
+    /// <summary>The default number of rounds. When a build is compared with itself, 11 rounds falsely report one row in 500 as slower, and 5 rounds one in 25.</summary>
     public const int RoundsByDefault = 11;
 
     private readonly List<Measure> _rows = [];
     private readonly Dictionary<(Measure Row, int Round, Series Series), double> _values = [];
 
-    /// <summary>Keeps a result; what could not be measured is left out.</summary>
+    /// <summary>Records one result. Callers skip this call for a measurement that failed.</summary>
     public void Add(Measure row, int round, Series series, double value)
     {
         if (!_rows.Contains(row)) _rows.Add(row);
         _values[(row, round, series)] = value;
     }
 
-    /// <summary>Writes the table; returns the exit code: 1 when a row is slower, or was measured in less than half of the rounds.</summary>
+    /// <summary>Writes the table and returns the exit code, which is 1 if any row is slower or was measured in fewer than half of the rounds.</summary>
     public int Write(TextWriter output)
     {
         output.WriteLine("| | before, A | before, B | now | now : before | spread | |");
@@ -36,7 +36,7 @@ internal sealed class Comparison(int rounds)
         return isWell ? 0 : 1;
     }
 
-    /// <summary>Rounds in which all three were measured.</summary>
+    /// <summary>Returns the rounds in which all three series were measured for a metric.</summary>
     private List<Measured> Complete(Measure row)
     {
         List<Measured> complete = [];

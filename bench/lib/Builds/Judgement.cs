@@ -1,15 +1,15 @@
 namespace Membership.Bench.Builds;
 
-/// <summary>Whether a build is slower than an older one, judged by what the older one differs by from itself.</summary>
-/// <param name="Ratio">Now : before, the median of the rounds. Each round is a ratio of its own, for a machine that others use changes more from round to round than within one.</param>
-/// <param name="Spread">A factor from 1 on: in three of four rounds the two runs of the older build were no further apart.</param>
-/// <param name="IsSlower">The ratio is worse than the spread.</param>
+/// <summary>Decides whether a build is slower than an older build. The difference between two runs of the older build serves as the noise threshold.</summary>
+/// <param name="Ratio">The median of the per-round ratios of the current build to the older build. Ratios are taken per round because the load on a shared host varies more between rounds than within one.</param>
+/// <param name="Spread">The noise, as a factor of at least 1: in three of four rounds, the two runs of the older build differed by no more than this.</param>
+/// <param name="IsSlower">Whether the ratio is worse than the spread can explain.</param>
 internal sealed record Judgement(double Ratio, double Spread, bool IsSlower)
 {
-    /// <summary>With half of the rounds one in 25 comparisons of a build with itself would fail by chance; with all of them one disturbed round would hide a slower build.</summary>
+    /// <summary>The quantile that defines the spread. With the median, one in 25 comparisons of a build with itself would fail by chance. With the maximum, one noisy round would hide a regression.</summary>
     private const double Typical = 0.75;
 
-    /// <summary>Judges one row by at least one round.</summary>
+    /// <summary>Evaluates one metric. Requires at least one round.</summary>
     public static Judgement Of(Measure measure, IReadOnlyCollection<Measured> rounds)
     {
         var ratio = Median(rounds.Select(round => AtLeast(round.Now) / Math.Sqrt(AtLeast(round.BeforeA) * AtLeast(round.BeforeB))));
@@ -20,7 +20,7 @@ internal sealed record Judgement(double Ratio, double Spread, bool IsSlower)
         double AtLeast(double value) => Math.Max(value, measure.Least);
     }
 
-    /// <summary>The middle one, or the mean of the two in the middle.</summary>
+    /// <summary>Returns the middle value, or the mean of the two middle values.</summary>
     public static double Median(IEnumerable<double> values)
     {
         var sorted = values.Order().ToList();

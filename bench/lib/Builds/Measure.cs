@@ -1,10 +1,10 @@
 namespace Membership.Bench.Builds;
 
-/// <summary>What one row compares.</summary>
-/// <param name="Name">As in the table, with its unit.</param>
+/// <summary>A metric by which two builds are compared: one row of the comparison table.</summary>
+/// <param name="Name">The row title, including the unit.</param>
 /// <param name="IsMoreBetter">True for a rate, false for a time or a loss.</param>
-/// <param name="Least">Less than this is as good as nothing, and counts as this much; above 0.</param>
+/// <param name="Least">The noise floor. Smaller values are negligible and are rounded up to it. Must be greater than 0.</param>
 internal sealed record Measure(string Name, bool IsMoreBetter, double Least);
 
-/// <summary>What one round measured of a row.</summary>
+/// <summary>The three values of one metric in one round.</summary>
 internal readonly record struct Measured(double BeforeA, double BeforeB, double Now);

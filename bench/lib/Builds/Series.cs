@@ -1,6 +1,6 @@
 namespace Membership.Bench.Builds;
 
-/// <summary>Who is measured: the older build twice in each round, for that shows by how much a build differs from itself.</summary>
+/// <summary>The three runs of a comparison round. The older build runs twice (BeforeA, BeforeB) to measure the noise, and the current build once (Now).</summary>
 internal enum Series
 {
     BeforeA,
@@ -8,11 +8,11 @@ internal enum Series
     Now,
 }
 
-/// <summary>Who comes when.</summary>
+/// <summary>Determines the order in which the series run within a round.</summary>
 internal static class Turns
 {
     private static readonly Series[] First = [Series.BeforeA, Series.Now, Series.BeforeB];
 
-    /// <summary>The order of a round, counted from 0. Each comes first, second and last equally often: what a machine does after a pause is nobody's merit.</summary>
+    /// <summary>Returns the order for a zero-based round. Each series runs first, second and last equally often, so that none benefits from running after a pause.</summary>
     public static IEnumerable<Series> Of(int round) => First.Select((_, turn) => First[(turn + round) % First.Length]);
 }
