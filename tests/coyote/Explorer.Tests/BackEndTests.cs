@@ -1,6 +1,6 @@
 namespace Membership.Explorer.Tests;
 
-/// <summary>What every back end of the seam must do, with the same models.</summary>
+/// <summary>Tests that every explorer back end must pass, with the same models.</summary>
 public class BackEndTests
 {
     public static TheoryData<string> Names => [.. Explorers.All.Select(explorer => explorer.Name)];
@@ -13,7 +13,7 @@ public class BackEndTests
         var failure = Assert.Single(explorer.Run(Models.LostUpdate(2, observes: true), new ExploreOptions { Iterations = 100 }).Failures);
 
         Assert.StartsWith("an update was lost", failure.Message, StringComparison.Ordinal);
-        Assert.DoesNotContain("does not lead to it again", failure.Details, StringComparison.Ordinal);
+        Assert.DoesNotContain("does not reproduce this failure", failure.Details, StringComparison.Ordinal);
         Assert.Equal("s1", failure.Shrunk?.ToString());
         Assert.Equal(failure.Identity, explorer.Replay(Models.LostUpdate(2, observes: true), failure.Trace, new ExploreOptions()).Failure?.Identity);
     }
@@ -38,8 +38,8 @@ public class BackEndTests
 
         var failure = Assert.Single(Called(name).Run(Models.Request(hasBug: true), options).Failures);
 
-        Assert.Equal("\"answer\" has been owed for 300 fair steps", failure.Message);
-        Assert.DoesNotContain("does not lead to it again", failure.Details, StringComparison.Ordinal);
+        Assert.Equal("liveness monitor \"answer\" stayed hot for 300 fair steps", failure.Message);
+        Assert.DoesNotContain("does not reproduce this failure", failure.Details, StringComparison.Ordinal);
         Assert.Equal("s0 r", failure.Shrunk?.ToString());
         Assert.Empty(Called(name).Run(Models.Request(hasBug: false), options).Failures);
     }
@@ -71,7 +71,7 @@ public class BackEndTests
         Assert.Equal(["InvalidOperationException: three {}", "five"], result.Failures.Select(failure => failure.Identity).Order(StringComparer.Ordinal));
     }
 
-    /// <summary>Coyote looks once a second of the wall clock whether an iteration has taken a step, and ended those that had not.</summary>
+    /// <summary>Coyote checks once per wall-clock second whether an iteration has taken a step. That check must not end an iteration that is merely slow.</summary>
     [Theory]
     [MemberData(nameof(Names))]
     public void A_machine_that_stands_still_for_seconds_ends_no_iteration(string name)

@@ -1,6 +1,6 @@
 namespace Membership.Explorer.Tests;
 
-/// <summary>What is owed must happen under fair scheduling, and only there.</summary>
+/// <summary>Tests that a hot liveness monitor must turn cold under fair scheduling, and that unfair steps do not count against it.</summary>
 public class LivenessTests
 {
     private static readonly ScheduleExplorer Explorer = new();
@@ -16,7 +16,7 @@ public class LivenessTests
         var failure = Assert.Single(Explorer.Run(Models.Request(hasBug: true), With(strategy)).Failures);
 
         Assert.Equal(FailureKind.Liveness, failure.Kind);
-        Assert.Equal("\"answer\" has been owed for 300 fair steps", failure.Message);
+        Assert.Equal("liveness monitor \"answer\" stayed hot for 300 fair steps", failure.Message);
     }
 
     [Theory]
@@ -30,8 +30,8 @@ public class LivenessTests
         Assert.Empty(Explorer.Run(Models.Request(hasBug: false), With(strategy) with { StepsMax = 600, LivenessSteps = 100 }).Failures);
 
     [Theory]
-    [InlineData("pct3")]        // fair from the step bound on
-    [InlineData("random")]      // fair from the beginning
+    [InlineData("pct3")]        // becomes fair at the step bound
+    [InlineData("random")]      // is fair from the first step
     public void A_trace_of_something_overdue_replays_to_the_same_step(string strategy)
     {
         var failure = Assert.Single(Explorer.Run(Models.Request(hasBug: true), With(strategy)).Failures);
@@ -54,7 +54,7 @@ public class LivenessTests
 
         var failure = Assert.Single(Explorer.Run(Test, With("random")).Failures);
 
-        Assert.Equal("\"reply\" is still owed at the end, when nothing more happens", failure.Message);
+        Assert.Equal("liveness monitor \"reply\" is still hot at the end of the iteration", failure.Message);
         Assert.Equal("-", failure.Shrunk?.ToString());
     }
 
@@ -71,7 +71,7 @@ public class LivenessTests
                 {
                     exploration.Observe(state % 2);
                 }
-                catch (Exception)   // as a task does with what is thrown in it
+                catch (Exception)   // swallows the exception, as a Task would
                 {
                     if (++swallowed % 3 == 0) return;
                 }
@@ -105,5 +105,5 @@ public class LivenessTests
     }
 
     private static ExploreOptions With(string strategies) =>
-        new() { Strategies = StrategyChoice.Parse(strategies)!, Iterations = 400, StepsMax = 200, LivenessSteps = 300 }; // names of this file
+        new() { Strategies = StrategyChoice.Parse(strategies)!, Iterations = 400, StepsMax = 200, LivenessSteps = 300 }; // this file passes only valid strategy names
 }

@@ -1,9 +1,9 @@
 namespace Membership.Explorer.Tests;
 
-/// <summary>Small models whose schedules, states and bugs can be counted by hand.</summary>
+/// <summary>Small models for testing the explorer. Their schedules, states and bugs can be counted by hand.</summary>
 internal static class Models
 {
-    /// <summary>Each of <paramref name="actors"/> takes <paramref name="steps"/> steps; nothing else happens.</summary>
+    /// <summary>A model in which each of <paramref name="actors"/> independent actors takes <paramref name="steps"/> steps. It has no bug.</summary>
     public static Action<IExploration> Grid(int actors, int steps, bool observes) => exploration =>
     {
         Span<int> done = stackalloc int[actors];
@@ -16,7 +16,7 @@ internal static class Models
         }
     };
 
-    /// <summary>Clients read a register, then write what they read plus one. Two reads before a write lose an update.</summary>
+    /// <summary>A model in which each client reads a register and then writes that value plus one. Two reads before a write lose an update.</summary>
     public static Action<IExploration> LostUpdate(int clients, bool observes) => exploration =>
     {
         Span<int> done = stackalloc int[clients + 1];
@@ -34,7 +34,7 @@ internal static class Models
     };
 
     /// <summary>
-    /// Five actors of 20 steps. The bug wants three things in order: 0 is 10 steps ahead before 1 begins; 1 ends before 0 takes its 13th; 0 ends while 2 has taken at most 10.
+    /// A model of five actors with 20 steps each. Its bug needs three events in order: actor 0 takes 10 steps before actor 1 starts; actor 1 finishes before the 13th step of actor 0; actor 0 finishes while actor 2 has taken at most 10 steps.
     /// </summary>
     public static Action<IExploration> DepthThree(Action hit) => exploration =>
     {
@@ -52,7 +52,7 @@ internal static class Models
         }
     };
 
-    /// <summary>Ten rounds of noise. The bug: actor 2 with a number from 37 on and true, later actor 1.</summary>
+    /// <summary>A model with ten rounds of mostly irrelevant choices. It fails if one round chooses actor 2, a number of at least 37 and true, and a later round chooses actor 1.</summary>
     public static void Planted(IExploration exploration)
     {
         var isArmed = false;
@@ -61,12 +61,12 @@ internal static class Models
             var actor = exploration.PickNext([0, 1, 2, 3]);
             var number = exploration.NextInteger(100);
             var isSet = exploration.NextBoolean();
-            exploration.Assert(!(isArmed && actor == 1), $"planted, in round {round}");
+            exploration.Assert(!(isArmed && actor == 1), $"the deliberate bug was triggered in round {round}");
             isArmed |= actor == 2 && number >= 37 && isSet;
         }
     }
 
-    /// <summary>A lock of twelve digits below 4; the state is how many were right.</summary>
+    /// <summary>A combination lock with twelve digits from 0 to 3. The reported state is the number of correct digits so far.</summary>
     public static void CombinationLock(IExploration exploration)
     {
         int[] code = [3, 1, 2, 0, 3, 3, 1, 2, 0, 1, 2, 3];
@@ -78,7 +78,7 @@ internal static class Models
         exploration.Assert(false, "the lock is open");
     }
 
-    /// <summary>A client asks, a server answers when it runs; under any fair schedule the answer comes. With the bug, a server that was asked before it started forgets.</summary>
+    /// <summary>A model in which a client sends a request and a server responds when it runs, so any fair schedule produces the response. With the bug, the server loses a request that arrives before it has started.</summary>
     public static Action<IExploration> Request(bool hasBug) => exploration =>
     {
         int[] actors = [0, 1, 2];

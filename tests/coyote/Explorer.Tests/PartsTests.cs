@@ -3,7 +3,7 @@ using Membership.Tests;
 
 namespace Membership.Explorer.Tests;
 
-/// <summary>The structures below the strategies, the report, and what a step costs.</summary>
+/// <summary>Tests the explorer's data structures, its report, its limits and its allocations per step.</summary>
 public class PartsTests
 {
     [Fact]
@@ -98,10 +98,10 @@ public class PartsTests
             allocated.Add(GC.GetAllocatedBytesForCurrentThread() - before);
         }
 
-        new ScheduleExplorer().Run(Test, new ExploreOptions { Strategies = StrategyChoice.Parse(strategy)!, Iterations = 500, CheckEvery = 0 }); // a name of this file
+        new ScheduleExplorer().Run(Test, new ExploreOptions { Strategies = StrategyChoice.Parse(strategy)!, Iterations = 500, CheckEvery = 0 }); // this file passes only valid strategy names
 
         Assert.True(allocated.Count >= 500);
-        Assert.Equal(0, allocated.Skip(50).Take(450).Chunk(450 / Allocations.Rounds).Min(round => round.Sum()));   // as Allocations.Of does where it can drive the rounds
+        Assert.Equal(0, allocated.Skip(50).Take(450).Chunk(450 / Allocations.Rounds).Min(round => round.Sum()));   // takes the minimum over several rounds, as the Allocations helper does when it runs the rounds itself
     }
 
     [Fact]
@@ -121,7 +121,7 @@ public class PartsTests
     {
         var failure = Assert.Single(new ScheduleExplorer().Run(exploration => exploration.PickNext([]), new ExploreOptions()).Failures);
 
-        Assert.Contains("nobody is enabled", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("no actor is enabled", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,6 +1,6 @@
 namespace Membership.Explorer.Tests;
 
-/// <summary>A trace shows the same run again, and a test that is no function of its answers is told so.</summary>
+/// <summary>Tests that a trace reproduces its run, and that the explorer detects a nondeterministic test.</summary>
 public class ReplayTests
 {
     private static readonly ScheduleExplorer Explorer = new();
@@ -86,7 +86,7 @@ public class ReplayTests
     public void What_is_no_trace_is_refused_with_its_place(string text)
     {
         Assert.False(Trace.TryParse(text, out _, out var error));
-        Assert.StartsWith("word ", error, StringComparison.Ordinal);
+        Assert.StartsWith("element ", error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -102,8 +102,8 @@ public class ReplayTests
         var failure = Assert.Single(Explorer.Run(Test, With("random", 100)).Failures);
 
         Assert.Equal(FailureKind.Nondeterminism, failure.Kind);
-        Assert.Contains("run twice with the same answers, at choice 1 of 5", failure.Message, StringComparison.Ordinal);
-        Assert.Contains("must be asked of IExploration", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("in a second run with the same choices, at choice 1 of 5", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("must come from IExploration", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -112,7 +112,7 @@ public class ReplayTests
         var runs = 0UL;
         var failure = Assert.Single(Explorer.Run(exploration => exploration.Observe(runs++), With("random", 100)).Failures);
 
-        Assert.Contains("told other states", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("reported different states", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -122,7 +122,7 @@ public class ReplayTests
         var failure = Assert.Single(Explorer.Run(exploration => exploration.Assert(++runs != 50, "fifty"), With("random", 100) with { CheckEvery = 0 }).Failures);
 
         Assert.Equal(FailureKind.Nondeterminism, failure.Kind);
-        Assert.Contains("led once to \"fifty\" and then to nothing", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("first led to \"fifty\" and then to no failure", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -139,7 +139,7 @@ public class ReplayTests
         var failure = Assert.Single(Explorer.Run(Test, With("dfs", 100) with { CheckEvery = 0 }).Failures);
 
         Assert.Equal(FailureKind.Nondeterminism, failure.Kind);
-        Assert.Contains("after the same 0 choices it offered 2 answers once and 3 this time", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("after the same 0 choices, the test offered 2 options in an earlier run and 3 in this run", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -166,7 +166,7 @@ public class ReplayTests
             {
                 exploration.Assert(false, "swallowed");
             }
-            catch (Exception)   // what a careless test would do
+            catch (Exception)   // imitates a careless test that catches everything
             {
                 exploration.Tell("nothing happened");
             }
@@ -220,5 +220,5 @@ public class ReplayTests
     }
 
     private static ExploreOptions With(string strategies, long iterations) =>
-        new() { Strategies = StrategyChoice.Parse(strategies)!, Iterations = iterations }; // names of this file
+        new() { Strategies = StrategyChoice.Parse(strategies)!, Iterations = iterations }; // this file passes only valid strategy names
 }

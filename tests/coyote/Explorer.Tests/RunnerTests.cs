@@ -2,7 +2,7 @@ using Membership.Exploration;
 
 namespace Membership.Explorer.Tests;
 
-/// <summary>The program: what it runs, what it prints, how it ends.</summary>
+/// <summary>Tests the command-line runner: which suites it runs, its output and its exit code.</summary>
 [Collection("console")]
 public sealed class RunnerTests : IDisposable
 {
@@ -16,7 +16,7 @@ public sealed class RunnerTests : IDisposable
     private static readonly Suite Broken = new()
     {
         Name = "broken",
-        Promise = "Two updates leave two.",
+        Promise = "Two increments leave 2 in the register.",
         Explore = Models.LostUpdate(2, observes: true),
     };
 
@@ -55,10 +55,10 @@ public sealed class RunnerTests : IDisposable
         Assert.Equal(1, Campaign([Sound, Broken], "--json"));
 
         using var json = System.Text.Json.JsonDocument.Parse(_said.ToString());
-        Assert.Equal(2, json.RootElement.GetProperty("failed").GetInt32()); // the suite, and the regression that fits no longer
+        Assert.Equal(2, json.RootElement.GetProperty("failed").GetInt32()); // the broken suite, and the regression trace that no longer matches
         Assert.Equal("sound", json.RootElement.GetProperty("suites")[0].GetProperty("suite").GetString());
         Assert.Equal("s1", json.RootElement.GetProperty("suites")[1].GetProperty("failures")[0].GetProperty("shrunk").GetString());
-        Assert.Contains("no longer fits", json.RootElement.GetProperty("regressions")[0].GetString(), StringComparison.Ordinal);
+        Assert.Contains("no longer matches", json.RootElement.GetProperty("regressions")[0].GetString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -96,8 +96,8 @@ public sealed class RunnerTests : IDisposable
 
         Assert.Equal(1, Campaign([suite]));
         Assert.Equal(1, Campaign([suite], "--explorer", "membership"));
-        Assert.Equal(0, Campaign([suite], "--explorer", "coyote", "--iterations", "5"));   // samples
-        Assert.Equal(0, Campaign([suite], "--exhaust", "4", "--iterations", "5"));         // too long for this run
+        Assert.Equal(0, Campaign([suite], "--explorer", "coyote", "--iterations", "5"));   // Coyote only samples the schedules
+        Assert.Equal(0, Campaign([suite], "--exhaust", "4", "--iterations", "5"));         // the search exceeds --exhaust, so it need not finish
         Assert.Equal(1, Campaign([suite], "--exhaust", "5"));
         Assert.Equal(0, Campaign([suite with { ExhaustedWithin = 100 }]));
     }
@@ -109,18 +109,18 @@ public sealed class RunnerTests : IDisposable
 
         Assert.Equal(0, Campaign([silent]));
         Assert.Equal(1, Campaign([silent with { Explore = Uneven, StepsMax = 4 }]));
-        Assert.Contains("the bound on steps cut off", _said.ToString(), StringComparison.Ordinal);
+        Assert.Contains("but the step bound cut off", _said.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
     public void A_suite_of_which_no_iteration_comes_to_its_end_fails()
     {
         Assert.Equal(1, Campaign([Sound with { StepsMax = 3 }]));
-        Assert.Contains("none came to the end", _said.ToString(), StringComparison.Ordinal);
+        Assert.Contains("none reached its final checks", _said.ToString(), StringComparison.Ordinal);
         Assert.Equal(0, Campaign([Sound with { Explore = Uneven, StepsMax = 4 }]));
     }
 
-    /// <summary>One of two ways takes more steps than the other.</summary>
+    /// <summary>A model that takes either 2 or 6 steps, depending on a boolean choice.</summary>
     private static void Uneven(IExploration exploration)
     {
         for (var steps = exploration.NextBoolean() ? 6 : 2; steps > 0; steps--) exploration.PickNext([0, 1]);
@@ -141,16 +141,16 @@ public sealed class RunnerTests : IDisposable
     {
         Assert.Null(Arguments.Parse(["--fast"]));
         Assert.Null(Arguments.Parse(["--suite"]));
-        Assert.Contains("no suite has this name", Assert.Throws<UsageException>(() => Campaign([Sound], "--suite", "other")).Message, StringComparison.Ordinal);
-        Assert.Contains("whole number", Assert.Throws<UsageException>(() => Campaign([Sound], "--iterations", "many")).Message, StringComparison.Ordinal);
-        Assert.Contains("known are random", Assert.Throws<UsageException>(() => Campaign([Sound], "--strategy", "fast")).Message, StringComparison.Ordinal);
-        Assert.Contains("known are membership, coyote", Assert.Throws<UsageException>(() => Campaign([Sound], "--explorer", "other")).Message, StringComparison.Ordinal);
+        Assert.Contains("unknown suite", Assert.Throws<UsageException>(() => Campaign([Sound], "--suite", "other")).Message, StringComparison.Ordinal);
+        Assert.Contains("non-negative integer", Assert.Throws<UsageException>(() => Campaign([Sound], "--iterations", "many")).Message, StringComparison.Ordinal);
+        Assert.Contains("Valid strategies: random", Assert.Throws<UsageException>(() => Campaign([Sound], "--strategy", "fast")).Message, StringComparison.Ordinal);
+        Assert.Contains("Valid explorers: membership, coyote", Assert.Throws<UsageException>(() => Campaign([Sound], "--explorer", "other")).Message, StringComparison.Ordinal);
         File.WriteAllText(_regressions, "sound x4\n");
-        Assert.Contains(":1: word 1", Assert.Throws<UsageException>(() => Campaign([Sound])).Message, StringComparison.Ordinal);
+        Assert.Contains(":1: element 1", Assert.Throws<UsageException>(() => Campaign([Sound])).Message, StringComparison.Ordinal);
     }
 
     private int Campaign(IReadOnlyList<Suite> suites, params string[] words) =>
         new CampaignRun(Words([.. words, "--regressions", _regressions])).Run(suites);
 
-    private static Arguments Words(params string[] words) => Arguments.Parse(words)!; // words of this file
+    private static Arguments Words(params string[] words) => Arguments.Parse(words)!; // this file passes only valid options here
 }

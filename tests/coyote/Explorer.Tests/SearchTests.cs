@@ -1,6 +1,6 @@
 namespace Membership.Explorer.Tests;
 
-/// <summary>Depth-first search against models counted by hand.</summary>
+/// <summary>Tests depth-first search on models whose schedules and states can be counted by hand.</summary>
 public class SearchTests
 {
     private static readonly ScheduleExplorer Explorer = new();
@@ -30,10 +30,10 @@ public class SearchTests
         var result = Explorer.Run(Test, Search("dfs"));
 
         Assert.Equal(15, result.Iterations);     // 3 numbers x (4 actors after true + 1 after false)
-        Assert.True(result.Search!.IsComplete); // depth-first search took part
+        Assert.True(result.Search!.IsComplete); // not null, because depth-first search was used
     }
 
-    /// <summary>Of the 4 x 4 states, 9 have both actors enabled; each is expanded once, so 9 alternatives follow the first run.</summary>
+    /// <summary>In 9 of the 4 x 4 states, both actors are enabled. Each of these states is expanded once, so 9 more iterations follow the first.</summary>
     [Fact]
     public void Pruning_expands_each_state_once()
     {
@@ -44,7 +44,7 @@ public class SearchTests
         Assert.True(result.Search is { IsComplete: true, Pruned: > 0 });
     }
 
-    /// <summary>AAABBB is free; ABBBAA, AABBBA and BBBAAA cost one delay each.</summary>
+    /// <summary>The schedule AAABBB needs no delay. ABBBAA, AABBBA and BBBAAA need one delay each.</summary>
     [Fact]
     public void One_delay_allows_four_schedules_of_two_times_three_steps()
     {
@@ -68,7 +68,7 @@ public class SearchTests
         }
     }
 
-    /// <summary>The same state is reached for two delays first and for one later; what lies one delay behind it can only be reached from there the second time.</summary>
+    /// <summary>The search first reaches a state with two delays, and later with one. A successor that costs one more delay is reachable only on the second visit.</summary>
     [Fact]
     public void A_state_is_explored_again_when_more_delays_are_left()
     {
@@ -103,7 +103,7 @@ public class SearchTests
         var result = Explorer.Run(Models.LostUpdate(1, observes: true), Search("dfs"));
 
         Assert.Empty(result.Failures);
-        Assert.True(result.Search!.IsComplete); // depth-first search took part
+        Assert.True(result.Search!.IsComplete); // not null, because depth-first search was used
     }
 
     [Fact]
@@ -114,7 +114,7 @@ public class SearchTests
         Assert.True(result.Search is { IsExhausted: true, IsComplete: false, CutOff: > 0 });
     }
 
-    /// <summary>A counter that only grows, reached faster one way: the late way must be explored again when the bound would have hidden what follows.</summary>
+    /// <summary>The model is an increasing counter with a shortcut. The search tries the shortcut last and must explore its states again, because the step bound hid their successors on the slow path.</summary>
     [Fact]
     public void With_a_step_bound_a_state_is_explored_again_when_more_steps_are_left()
     {
@@ -132,7 +132,7 @@ public class SearchTests
 
         var result = Explorer.Run(Test, Search("dfs") with { StepsMax = 6 });
 
-        Assert.Equal(8, deepest);       // 3 at once, then five more
+        Assert.Equal(8, deepest);       // a jump of 3, then five steps of 1
         Assert.True(result.Search is { IsExhausted: true, IsComplete: false });
     }
 
@@ -174,7 +174,7 @@ public class SearchTests
         var result = Explorer.Run(Models.Grid(3, 3, observes: false), Search("dfs") with { Iterations = 100 });
 
         Assert.Equal(100, result.Iterations);
-        Assert.False(result.Search!.IsExhausted); // depth-first search took part
+        Assert.False(result.Search!.IsExhausted); // not null, because depth-first search was used
     }
 
     [Fact]
@@ -183,7 +183,7 @@ public class SearchTests
         var result = Explorer.Run(Models.Grid(2, 2, observes: false), Search("dfs,random") with { Iterations = 200, Jobs = 2 });
 
         Assert.Equal(200, result.Iterations);
-        Assert.True(result.Search!.IsExhausted); // depth-first search took part
+        Assert.True(result.Search!.IsExhausted); // not null, because depth-first search was used
         Assert.Equal(6, result.DistinctSchedules);
     }
 
@@ -207,5 +207,5 @@ public class SearchTests
     };
 
     private static ExploreOptions Search(string strategies) =>
-        new() { Strategies = StrategyChoice.Parse(strategies)!, Iterations = 1_000_000 }; // names of this file
+        new() { Strategies = StrategyChoice.Parse(strategies)!, Iterations = 1_000_000 }; // this file passes only valid strategy names
 }

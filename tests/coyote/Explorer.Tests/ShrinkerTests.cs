@@ -1,6 +1,6 @@
 namespace Membership.Explorer.Tests;
 
-/// <summary>What shrinking leaves is the least, and still the same failure.</summary>
+/// <summary>Tests that shrinking produces a minimal trace that still causes the same failure.</summary>
 public class ShrinkerTests
 {
     private static readonly ScheduleExplorer Explorer = new();
@@ -21,7 +21,7 @@ public class ShrinkerTests
     {
         var failure = Assert.Single(Explorer.Run(Models.LostUpdate(2, observes: false), With("random", 100)).Failures);
 
-        Assert.Equal("s1", failure.Shrunk?.ToString());     // the second client reads first, then the first one does both, then the second one writes
+        Assert.Equal("s1", failure.Shrunk?.ToString());     // the second client reads, the first client reads and writes, and then the second client writes
     }
 
     [Fact]
@@ -30,7 +30,7 @@ public class ShrinkerTests
         static void Test(IExploration exploration)
         {
             var first = exploration.NextInteger(10);
-            exploration.Assert(first is not (0 or 2 or 4), "an easy one");     // half of 5, of 8 and of what is left out
+            exploration.Assert(first is not (0 or 2 or 4), "an easy one");     // the values that the shrinker gets by halving 5 or 8, or by removing the choice
             exploration.Assert(first < 5 || exploration.NextInteger(10) < 5, "the one looked for");
         }
 
@@ -55,7 +55,7 @@ public class ShrinkerTests
         Assert.Contains(failure.Shrunk?.ToString(), new[] { "s1*3 s2*3", "s2*3 s1*3" });
     }
 
-    /// <summary>Either of the two numbers alone may not become 0, and the choice between them must stay.</summary>
+    /// <summary>Setting only one of the two numbers to 0 makes the failure disappear, and so does changing the boolean between them.</summary>
     [Fact]
     public void Where_no_single_change_helps_several_at_once_are_tried()
     {
@@ -94,11 +94,11 @@ public class ShrinkerTests
 
         var failure = Assert.Single(Explorer.Run(Models.Request(hasBug: true), options).Failures);
 
-        Assert.True(failure.Trace.Decisions.Count > 2_000, "the run had to go on until the answer was overdue");
-        Assert.Equal("s0 r", failure.Shrunk?.ToString());       // ask before the server starts; then any fair walk
-        Assert.Equal(failure.Identity, Explorer.Replay(Models.Request(hasBug: true), failure.Shrunk!, options).Failure?.Identity); // shrunk: said above
+        Assert.True(failure.Trace.Decisions.Count > 2_000, "the original run must have continued until the liveness bound was exceeded");
+        Assert.Equal("s0 r", failure.Shrunk?.ToString());       // the request is sent before the server starts, and any fair random walk follows
+        Assert.Equal(failure.Identity, Explorer.Replay(Models.Request(hasBug: true), failure.Shrunk!, options).Failure?.Identity); // not null, as asserted above
     }
 
     private static ExploreOptions With(string strategies, long iterations) =>
-        new() { Strategies = StrategyChoice.Parse(strategies)!, Iterations = iterations }; // names of this file
+        new() { Strategies = StrategyChoice.Parse(strategies)!, Iterations = iterations }; // this file passes only valid strategy names
 }

@@ -1,6 +1,6 @@
 namespace Membership.Explorer.Tests;
 
-/// <summary>Each strategy finds what it is for.</summary>
+/// <summary>Tests that each strategy finds the kind of bug that it is designed for.</summary>
 public class StrategyTests
 {
     private static readonly ScheduleExplorer Explorer = new();
@@ -32,7 +32,7 @@ public class StrategyTests
 
     [Fact]
     public void A_bug_needs_as_many_changes_as_its_depth_says() =>
-        Assert.True(Hits("pct3", 20_000) > 2 * Hits("pct1", 20_000), "three priorities in the right order are not enough, they must change on the way");
+        Assert.True(Hits("pct3", 20_000) > 2 * Hits("pct1", 20_000), "pct3 must reach the bug more than twice as often as pct1, because the bug needs priority changes during the run");
 
     [Fact]
     public void Coverage_guidance_opens_a_lock_that_random_answers_never_would()
@@ -45,8 +45,8 @@ public class StrategyTests
     }
 
     /// <summary>
-    /// Two events wait, one runs, a third one arrives. At one place the one left draws anew, so either may be next; at different places it keeps the higher of two ranks,
-    /// and the newcomer goes first two times of three.
+    /// Two events are pending, one of them runs, and a third arrives. If all share a location, the remaining event gets a new rank, so both are equally likely to run next. At different locations it keeps the higher of two ranks,
+    /// so the new event runs first in two of three cases.
     /// </summary>
     [Theory]
     [InlineData(0, 0, 0, 3000)]
@@ -160,5 +160,5 @@ public class StrategyTests
     }
 
     private static ExploreOptions With(string strategies, long iterations) =>
-        new() { Strategies = StrategyChoice.Parse(strategies)!, Iterations = iterations }; // names of this file
+        new() { Strategies = StrategyChoice.Parse(strategies)!, Iterations = iterations }; // this file passes only valid strategy names
 }

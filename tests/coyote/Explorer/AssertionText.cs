@@ -2,28 +2,28 @@ using System.Runtime.CompilerServices;
 
 namespace Membership.Explorer;
 
-/// <summary>The text of an assertion, put together only when the assertion fails.</summary>
+/// <summary>An interpolated string handler that formats an assertion message only if the assertion fails.</summary>
 [InterpolatedStringHandler]
 public ref struct AssertionText
 {
     private DefaultInterpolatedStringHandler _text;
 
-    /// <summary>Called by the compiler: <paramref name="isNeeded"/> is false when the condition holds.</summary>
+    /// <summary>Creates the handler. The compiler calls this, and skips the formatting if the condition holds, because <paramref name="isNeeded"/> is then false.</summary>
     public AssertionText(int literalLength, int formattedCount, bool condition, out bool isNeeded)
     {
         isNeeded = !condition;
         _text = isNeeded ? new DefaultInterpolatedStringHandler(literalLength, formattedCount) : default;
     }
 
-    /// <summary>Called by the compiler.</summary>
+    /// <summary>Appends a literal part of the message. Called by the compiler.</summary>
     public void AppendLiteral(string value) => _text.AppendLiteral(value);
 
-    /// <summary>Called by the compiler.</summary>
+    /// <summary>Appends an interpolated value to the message. Called by the compiler.</summary>
     public void AppendFormatted<T>(T value) => _text.AppendFormatted(value);
 
-    /// <summary>Called by the compiler.</summary>
+    /// <summary>Appends an interpolated value with a format string to the message. Called by the compiler.</summary>
     public void AppendFormatted<T>(T value, string? format) => _text.AppendFormatted(value, format);
 
-    /// <summary>The whole text.</summary>
+    /// <summary>Returns the formatted message.</summary>
     public override string ToString() => _text.ToStringAndClear();
 }

@@ -1,26 +1,26 @@
 namespace Membership.Explorer;
 
-/// <summary>What was asked.</summary>
+/// <summary>The kind of nondeterministic choice that a test requests from the explorer.</summary>
 public enum ChoiceKind : byte
 {
-    /// <summary>Which actor or event goes next.</summary>
+    /// <summary>The choice of the actor or event that runs next.</summary>
     Schedule,
 
-    /// <summary>Yes or no.</summary>
+    /// <summary>The choice of a boolean value.</summary>
     Boolean,
 
-    /// <summary>A number.</summary>
+    /// <summary>The choice of an integer value.</summary>
     Integer,
 }
 
-/// <summary>One answer of an iteration. Questions with a single possible answer leave none.</summary>
-/// <param name="Kind">What was asked.</param>
-/// <param name="Value">The answer: an index, 0 or 1, or the number.</param>
-/// <param name="Offered">How many answers there were; 0 when it came from text and nobody knows.</param>
-/// <param name="Actor">Of a schedule choice: the id at that index.</param>
-/// <param name="Place">Of a schedule choice: where it happens; for actors their id.</param>
+/// <summary>One recorded choice of an iteration. A choice with only one option is not recorded.</summary>
+/// <param name="Kind">The kind of choice.</param>
+/// <param name="Value">The chosen option: an index for a schedule choice, 0 or 1 for a boolean, or the integer.</param>
+/// <param name="Offered">The number of options, or 0 if unknown, as in a trace that was parsed from text.</param>
+/// <param name="Actor">For a schedule choice, the id of the chosen actor or event.</param>
+/// <param name="Place">For a schedule choice, the location (such as a node or link) of the chosen event. An actor's location is its id.</param>
 public readonly record struct Decision(ChoiceKind Kind, int Value, int Offered = 0, int Actor = 0, int Place = 0)
 {
-    /// <summary>The same question with another answer, whose actor is not known.</summary>
+    /// <summary>Returns a decision of the same kind with a different value and an unknown actor.</summary>
     public Decision With(int value) => new(Kind, value);
 }

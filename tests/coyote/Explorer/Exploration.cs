@@ -2,16 +2,16 @@ using Membership.Explorer.Strategies;
 
 namespace Membership.Explorer;
 
-/// <summary>Thrown through the test to end an iteration. Never seen outside of <see cref="Exploration.Run"/>.</summary>
+/// <summary>Unwinds the test's stack to end an iteration. The exception never escapes <see cref="Exploration.Run"/>.</summary>
 internal sealed class IterationEndedException : Exception
 {
-    public override string Message => "the iteration is over; this must pass through the test";
+    public override string Message => "the explorer ended the iteration; the test must not catch this exception";
 }
 
-/// <summary>The seam as one thread runs it: asks the strategy, writes down the answers, watches the bounds and what is owed.</summary>
+/// <summary>Runs iterations on one thread. Gets each choice from the strategy, records it, and enforces the step bound and the liveness monitors.</summary>
 internal sealed class Exploration : IExploration
 {
-    /// <summary>An iteration may go on past its step bound while something is owed, but not beyond this many times the liveness bound.</summary>
+    /// <summary>While a liveness monitor is hot, an iteration may exceed its step bound by at most this multiple of the liveness bound.</summary>
     private const int LivenessRounds = 4;
 
     private readonly IterationEndedException _ended = new();
@@ -24,9 +24,9 @@ internal sealed class Exploration : IExploration
     private int _fairSteps;
     private bool _isOver;
 
-    /// <param name="stepsMax">As in <see cref="ExploreOptions.StepsMax"/>.</param>
-    /// <param name="livenessSteps">As in <see cref="ExploreOptions.LivenessSteps"/>.</param>
-    /// <param name="states">Collects what the test tells, or null.</param>
+    /// <param name="stepsMax">The step bound; see <see cref="ExploreOptions.StepsMax"/>.</param>
+    /// <param name="livenessSteps">The liveness bound; see <see cref="ExploreOptions.LivenessSteps"/>.</param>
+    /// <param name="states">Collects the state hashes that the test reports, or null to discard them.</param>
     public Exploration(int stepsMax, int livenessSteps, HashTable? states)
     {
         _states = states;
@@ -37,12 +37,12 @@ internal sealed class Exploration : IExploration
 
     public IterationOutcome Outcome { get; } = new();
 
-    /// <summary>Hears the lines of the test.</summary>
+    /// <summary>Receives each line that the test logs.</summary>
     public Action<string>? Listener { get; set; }
 
     public bool IsTold => Listener is not null;
 
-    /// <summary>One iteration. Whatever the test throws is its failure.</summary>
+    /// <summary>Runs one iteration of the test. An exception from the test is recorded as the iteration's failure.</summary>
     public IterationOutcome Run(Action<IExploration> test, Strategy strategy, ulong seed)
     {
         _strategy = strategy;
@@ -74,7 +74,7 @@ internal sealed class Exploration : IExploration
 
     public int PickNext(ReadOnlySpan<int> enabledEvents, ReadOnlySpan<int> places)
     {
-        if (enabledEvents.Length != places.Length) throw new ArgumentException($"{enabledEvents.Length} events at {places.Length} places: each event has one place", nameof(places));
+        if (enabledEvents.Length != places.Length) throw new ArgumentException($"got {enabledEvents.Length} events and {places.Length} locations; each event needs exactly one location", nameof(places));
         return Pick(enabledEvents, places);
     }
 
@@ -123,7 +123,7 @@ internal sealed class Exploration : IExploration
 
     public void Tell(string line) => Listener?.Invoke(line);
 
-    /// <summary>The iteration is over, even if the test swallows this: each later question throws it again.</summary>
+    /// <summary>Marks the iteration as ended and returns the exception to throw. If the test swallows the exception, every later choice throws it again.</summary>
     private IterationEndedException End()
     {
         _isOver = true;
@@ -132,7 +132,7 @@ internal sealed class Exploration : IExploration
 
     private int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> places)
     {
-        if (ids.IsEmpty) throw new ArgumentException("nobody is enabled: the test must end, or move its time on, instead of asking", nameof(ids));
+        if (ids.IsEmpty) throw new ArgumentException("no actor is enabled: the test must return or advance its virtual time instead of calling PickNext", nameof(ids));
         if (_isOver) throw _ended;
         if (Outcome.Steps >= _stepsMax) GoOnOnlyForDebts();
         var index = 0;
@@ -157,14 +157,14 @@ internal sealed class Exploration : IExploration
         _fairSteps++;
         if (_monitors.Owed == 0 || _fairSteps - _monitors.OldestSince < _livenessSteps) return;
         var monitor = _monitors.Oldest();
-        Outcome.Fail(FailureKind.Liveness, $"\"{monitor}\" has been owed for {_livenessSteps} fair steps", $"owed: {monitor}");
+        Outcome.Fail(FailureKind.Liveness, $"liveness monitor \"{monitor}\" stayed hot for {_livenessSteps} fair steps", $"hot monitor: {monitor}");
         throw End();
     }
 
     private void FailAtEnd()
     {
         var monitor = _monitors.Oldest();
-        Outcome.Fail(FailureKind.Liveness, $"\"{monitor}\" is still owed at the end, when nothing more happens", $"owed: {monitor}");
+        Outcome.Fail(FailureKind.Liveness, $"liveness monitor \"{monitor}\" is still hot at the end of the iteration", $"hot monitor: {monitor}");
     }
 
     private void GoOnOnlyForDebts()
@@ -182,7 +182,7 @@ internal sealed class Exploration : IExploration
 
     private void TooMany()
     {
-        Outcome.Fail(FailureKind.Assertion, $"the iteration asked more than {Trace.DecisionsMax} times and did not end", "the iteration did not end");
+        Outcome.Fail(FailureKind.Assertion, $"the iteration made more than {Trace.DecisionsMax} choices and did not end", "the iteration did not end");
         throw End();
     }
 }

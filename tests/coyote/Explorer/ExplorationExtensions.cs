@@ -1,11 +1,11 @@
 namespace Membership.Explorer;
 
-/// <summary>Choices that suites often make, each with 0 as the plain answer.</summary>
+/// <summary>Helpers for common data choices. In each of them, option 0 is the normal, fault-free case.</summary>
 public static class ExplorationExtensions
 {
-    /// <summary>A rare event: true once in <paramref name="times"/>, and never where the trace has ended.</summary>
+    /// <summary>Chooses whether a rare event happens. Returns true with a probability of 1 in <paramref name="times"/>, and false after the end of a replayed trace.</summary>
     public static bool OneIn(this IExploration exploration, int times) => exploration.NextInteger(times) == times - 1 && times > 1;
 
-    /// <summary>One of several values; the first is the plain one.</summary>
+    /// <summary>Chooses one of several values. The first value is the default.</summary>
     public static T OneOf<T>(this IExploration exploration, IReadOnlyList<T> values) => values[exploration.NextInteger(values.Count)];
 }

@@ -1,47 +1,47 @@
 namespace Membership.Explorer;
 
-/// <summary>How much to explore, and how.</summary>
+/// <summary>The limits, seed and strategies of an exploration.</summary>
 public sealed record ExploreOptions
 {
-    /// <summary>Strategies, one of which serves each iteration; the seed says which. Default: the portfolio.</summary>
+    /// <summary>The strategies to use. Each iteration's seed selects one of them. The default is the portfolio.</summary>
     public IReadOnlyList<StrategyChoice> Strategies { get; init; } = StrategyChoice.Portfolio;
 
-    /// <summary>Iteration i runs with this plus i, so each can be run alone.</summary>
+    /// <summary>The base seed. Iteration i uses this seed plus i, so that it can be repeated on its own.</summary>
     public ulong Seed { get; init; } = 1;
 
-    /// <summary>At most as many iterations. Depth-first search may end earlier: when it has seen everything.</summary>
+    /// <summary>The maximum number of iterations. Depth-first search stops earlier if it has explored everything.</summary>
     public long Iterations { get; init; } = 1000;
 
-    /// <summary>No iteration but the first starts later than this after the beginning; null for no limit.</summary>
+    /// <summary>The time after which no further iteration starts, or null for no limit. The first iteration always runs.</summary>
     public TimeSpan? TimeMax { get; init; }
 
     /// <summary>
-    /// An iteration ends after so many steps (schedule choices), unless something is owed: then scheduling turns fair and it goes on until that has happened or
-    /// <see cref="LivenessSteps"/> are over. For depth-first search this is the depth bound.
+    /// The step bound: an iteration is cut off after this many steps (schedule choices). If a liveness monitor is hot at that point, scheduling becomes fair and the iteration
+    /// continues until the monitor turns cold or exceeds <see cref="LivenessSteps"/>. For depth-first search, this is the depth bound.
     /// </summary>
     public int StepsMax { get; init; } = 1000;
 
-    /// <summary>What is owed must happen within so many fair steps.</summary>
+    /// <summary>The liveness bound: a hot monitor must turn cold within this many fairly scheduled steps.</summary>
     public int LivenessSteps { get; init; } = 5000;
 
-    /// <summary>Threads; each takes every n-th iteration. Depth-first search alone uses one.</summary>
+    /// <summary>The number of threads. Each of n threads runs every n-th iteration. An exploration with only depth-first search uses one thread.</summary>
     public int Jobs { get; init; } = 1;
 
-    /// <summary>End with the first failure; otherwise go on and collect different ones.</summary>
+    /// <summary>Whether to stop at the first failure. If false, the exploration continues and collects distinct failures.</summary>
     public bool StopAtFailure { get; init; } = true;
 
-    /// <summary>Runs that shrinking may take per failure; 0 for no shrinking.</summary>
+    /// <summary>The maximum number of test runs for shrinking one failure's trace. 0 disables shrinking.</summary>
     public int ShrinkRunsMax { get; init; } = 3000;
 
-    /// <summary>Time that shrinking may take per failure.</summary>
+    /// <summary>The time limit for shrinking one failure's trace.</summary>
     public TimeSpan ShrinkTimeMax { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>The first and each n-th iteration runs twice, to see that the test is a function of the answers; 0 for never.</summary>
+    /// <summary>The interval of the determinism check: the first and every n-th iteration run twice with the same choices. 0 disables the check.</summary>
     public int CheckEvery { get; init; } = 1024;
 
-    /// <summary>Choices with more than one answer that an iteration is expected to have, for PCT and delay bounding; 0 to find out by a few random walks.</summary>
+    /// <summary>The expected number of schedule choices with more than one option per iteration, for PCT and delay bounding. If 0, a few random walks estimate it.</summary>
     public int ExpectedChoices { get; init; }
 
-    /// <summary>Ends the exploration between two iterations.</summary>
+    /// <summary>Cancels the exploration between two iterations.</summary>
     public CancellationToken Cancellation { get; init; }
 }

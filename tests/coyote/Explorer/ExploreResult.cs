@@ -5,64 +5,64 @@ using System.Text.Json.Serialization;
 
 namespace Membership.Explorer;
 
-/// <summary>What one strategy did.</summary>
-/// <param name="Strategy">Its name.</param>
-/// <param name="Iterations">Iterations it ran.</param>
-/// <param name="Steps">Schedule choices in them.</param>
-/// <param name="NewSchedules">Of those iterations, the ones nobody had run before it (on the same thread).</param>
-/// <param name="NewStates">States nobody had told before it (on the same thread).</param>
-/// <param name="Found">Identities of the failures it found first.</param>
+/// <summary>The statistics of one strategy in an exploration.</summary>
+/// <param name="Strategy">The strategy's name.</param>
+/// <param name="Iterations">The number of iterations that the strategy ran.</param>
+/// <param name="Steps">The number of schedule choices in those iterations.</param>
+/// <param name="NewSchedules">The number of those iterations whose schedule had not run before on the same thread.</param>
+/// <param name="NewStates">The number of states that this strategy was the first to reach on its thread.</param>
+/// <param name="Found">The identities of the failures that this strategy found first.</param>
 public sealed record StrategyShare(string Strategy, long Iterations, long Steps, long NewSchedules, long NewStates, IReadOnlyList<string> Found);
 
-/// <summary>How depth-first search ended.</summary>
+/// <summary>Describes how much of the state space a depth-first search covered.</summary>
 /// <param name="IsComplete">Every schedule and every data choice has been explored; no bound cut anything off.</param>
-/// <param name="IsExhausted">Everything within the bounds has been explored.</param>
-/// <param name="DelaysMax">The bound on delays; 0 for none.</param>
-/// <param name="LeftOut">Alternatives beyond the bound on delays.</param>
-/// <param name="CutOff">Iterations cut off by the step bound.</param>
-/// <param name="Pruned">Iterations ended early at a state that had been explored.</param>
+/// <param name="IsExhausted">Every schedule within the step and delay bounds has been explored.</param>
+/// <param name="DelaysMax">The delay bound, or 0 if delays are unbounded.</param>
+/// <param name="LeftOut">The number of alternatives that were skipped because they exceed the delay bound.</param>
+/// <param name="CutOff">The number of iterations that the step bound cut off.</param>
+/// <param name="Pruned">The number of iterations that ended early because they reached an explored state.</param>
 public sealed record SearchEnd(bool IsComplete, bool IsExhausted, int DelaysMax, long LeftOut, long CutOff, long Pruned);
 
-/// <summary>The report of one exploration.</summary>
+/// <summary>The statistics and failures of one exploration.</summary>
 public sealed record ExploreResult
 {
-    /// <summary>Who explored.</summary>
+    /// <summary>The name of the explorer back end that ran the exploration.</summary>
     public required string Explorer { get; init; }
 
-    /// <summary>Iterations run.</summary>
+    /// <summary>The number of iterations that ran.</summary>
     public long Iterations { get; init; }
 
-    /// <summary>Schedule choices in all of them.</summary>
+    /// <summary>The total number of schedule choices in all iterations.</summary>
     public long Steps { get; init; }
 
-    /// <summary>Iterations that the step bound ended.</summary>
+    /// <summary>The number of iterations that the step bound cut off.</summary>
     public long CutOff { get; init; }
 
-    /// <summary>Different sequences of answers.</summary>
+    /// <summary>The number of distinct sequences of choices.</summary>
     public long DistinctSchedules { get; init; }
 
-    /// <summary>Different states told.</summary>
+    /// <summary>The number of distinct states that the test reported.</summary>
     public long DistinctStates { get; init; }
 
-    /// <summary>There was no room to keep them all: the two numbers above are lower bounds.</summary>
+    /// <summary>Whether a hash table filled up, so that <see cref="DistinctSchedules"/> and <see cref="DistinctStates"/> are only lower bounds.</summary>
     public bool IsLowerBound { get; init; }
 
-    /// <summary>Time from start to end, without shrinking.</summary>
+    /// <summary>The duration of the exploration, excluding shrinking.</summary>
     public TimeSpan Elapsed { get; init; }
 
-    /// <summary>Base seed.</summary>
+    /// <summary>The base seed of the exploration.</summary>
     public ulong Seed { get; init; }
 
-    /// <summary>Per strategy.</summary>
+    /// <summary>The statistics of each strategy.</summary>
     public IReadOnlyList<StrategyShare> Shares { get; init; } = [];
 
-    /// <summary>How depth-first search ended, where it took part.</summary>
+    /// <summary>The coverage of the depth-first search, or null if that strategy was not used.</summary>
     public SearchEnd? Search { get; init; }
 
-    /// <summary>Different failures, in the order found.</summary>
+    /// <summary>The distinct failures, in the order in which they were found.</summary>
     public IReadOnlyList<Failure> Failures { get; init; } = [];
 
-    /// <summary>Iterations per second of elapsed time, all threads together.</summary>
+    /// <summary>The number of iterations per second of elapsed time, summed over all threads.</summary>
     public double IterationsPerSecond => Elapsed > TimeSpan.Zero ? Iterations / Elapsed.TotalSeconds : 0;
 
     private static readonly JsonSerializerOptions JsonOptions = new()
@@ -72,15 +72,15 @@ public sealed record ExploreResult
         Converters = { new JsonStringEnumConverter(JsonNamingPolicy.SnakeCaseLower), new TraceAsText() },
     };
 
-    /// <summary>Nothing, or the first failure as an exception whose message replays it.</summary>
-    /// <exception cref="ExplorationFailedException">Something failed.</exception>
+    /// <summary>Throws if the exploration found a failure. The exception's message contains the trace that replays the first failure.</summary>
+    /// <exception cref="ExplorationFailedException">At least one iteration failed.</exception>
     public ExploreResult ThrowIfFailed()
     {
         if (Failures.Count > 0) throw new ExplorationFailedException($"{Failures[0]}\n{Failures[0].Details}");
         return this;
     }
 
-    /// <summary>For people.</summary>
+    /// <summary>Formats the result as a human-readable report.</summary>
     public override string ToString()
     {
         var text = new StringBuilder();
@@ -97,7 +97,7 @@ public sealed record ExploreResult
         return text.ToString();
     }
 
-    /// <summary>For programs. Durations are "hh:mm:ss.fffffff", traces their line.</summary>
+    /// <summary>Formats the result as JSON. Durations have the form "hh:mm:ss.fffffff", and traces use their one-line text form.</summary>
     public string ToJson() => JsonSerializer.Serialize(this, JsonOptions);
 
     private static string Describe(SearchEnd search)
@@ -109,7 +109,7 @@ public sealed record ExploreResult
             { IsExhausted: true } => $"exhausted{within} within the step bound",
             _ => "not exhausted",
         };
-        return string.Create(CultureInfo.InvariantCulture, $"  {what}; {search.Pruned} iterations ended at explored states, {search.CutOff} at the step bound, {search.LeftOut} alternatives left out");
+        return string.Create(CultureInfo.InvariantCulture, $"  {what}; {search.Pruned} iterations pruned at explored states, {search.CutOff} cut off at the step bound, {search.LeftOut} alternatives beyond the delay bound");
     }
 
     private sealed class TraceAsText : JsonConverter<Trace>

@@ -1,8 +1,8 @@
 namespace Membership.Explorer;
 
-/// <summary>The back ends that suites run on.</summary>
+/// <summary>Lists the explorer back ends that can run a suite.</summary>
 public static class Explorers
 {
-    /// <summary>Ours first.</summary>
+    /// <summary>All back ends. The first one is the project's own explorer, which is the default.</summary>
     public static IReadOnlyList<IExplorer> All { get; } = [new ScheduleExplorer(), new Coyote.CoyoteExplorer()];
 }

@@ -2,56 +2,56 @@ using System.Text;
 
 namespace Membership.Explorer;
 
-/// <summary>In which way an iteration failed.</summary>
+/// <summary>The reason why an iteration failed.</summary>
 public enum FailureKind
 {
-    /// <summary>An assertion of the test.</summary>
+    /// <summary>An assertion in the test failed.</summary>
     Assertion,
 
-    /// <summary>The code under test, or the test, threw.</summary>
+    /// <summary>The test or the code under test threw an exception.</summary>
     Exception,
 
-    /// <summary>Something owed did not happen.</summary>
+    /// <summary>A liveness monitor stayed hot: an event that must eventually happen did not happen.</summary>
     Liveness,
 
-    /// <summary>The test is no function of the answers it gets.</summary>
+    /// <summary>The test behaved differently in two runs with the same choices.</summary>
     Nondeterminism,
 }
 
-/// <summary>One failed iteration, with all that is needed to see it again.</summary>
+/// <summary>A failed iteration, with everything that is needed to reproduce it.</summary>
 public sealed record Failure
 {
-    /// <summary>In which way it failed.</summary>
+    /// <summary>The kind of failure.</summary>
     public required FailureKind Kind { get; init; }
 
-    /// <summary>The assertion's text, or what was thrown, or what stayed owed.</summary>
+    /// <summary>The assertion message, the exception's type and message, or a description of the liveness violation.</summary>
     public required string Message { get; init; }
 
-    /// <summary>What two failures have in common that are the same one: <see cref="Message"/> without its digits; for liveness the monitor.</summary>
+    /// <summary>The key by which failures are deduplicated: <see cref="Message"/> without its digits, or the monitor's name for a liveness failure.</summary>
     public required string Identity { get; init; }
 
-    /// <summary>Where the code was: a stack trace, for people.</summary>
+    /// <summary>The stack trace of the failure, for human readers.</summary>
     public string Details { get; init; } = "";
 
-    /// <summary>The strategy that found it, by name.</summary>
+    /// <summary>The name of the strategy that found the failure.</summary>
     public string Strategy { get; init; } = "";
 
-    /// <summary>Base seed plus iteration.</summary>
+    /// <summary>The failed iteration's seed: the base seed plus the iteration number.</summary>
     public ulong Seed { get; init; }
 
-    /// <summary>The iteration, from 0.</summary>
+    /// <summary>The zero-based number of the failed iteration.</summary>
     public long Iteration { get; init; }
 
-    /// <summary>The step (schedule choice, forced ones too) at which it failed.</summary>
+    /// <summary>The step at which the iteration failed. Every schedule choice counts, including those with only one option.</summary>
     public int Step { get; init; }
 
-    /// <summary>The answers that lead to it.</summary>
+    /// <summary>The choices that lead to the failure.</summary>
     public required Trace Trace { get; init; }
 
-    /// <summary>The fewest and smallest answers found that lead to the same failure, when shrinking was asked for.</summary>
+    /// <summary>The smallest trace that shrinking found for the same failure, or null if the trace was not shrunk.</summary>
     public Trace? Shrunk { get; init; }
 
-    /// <summary>Digits do not tell failures apart.</summary>
+    /// <summary>Removes the digits from a message, so that failures that differ only in numbers count as the same failure.</summary>
     public static string WithoutDigits(string message)
     {
         var kept = new StringBuilder(message.Length);
@@ -62,10 +62,10 @@ public sealed record Failure
         return kept.ToString();
     }
 
-    /// <summary>One line: what failed, who found it, and the trace that shows it again.</summary>
+    /// <summary>Formats the failure as one line, with the message, the strategy that found it and the trace that replays it.</summary>
     public override string ToString() =>
         $"{Message} [{Kind}, step {Step}, strategy {Strategy}, seed {Seed}] replay: \"{Shrunk ?? Trace}\"";
 }
 
-/// <summary>A test failed under exploration; the message holds the trace that replays it.</summary>
+/// <summary>Thrown when an exploration finds a failure. The message contains the trace that replays it.</summary>
 public sealed class ExplorationFailedException(string message) : Exception(message);

@@ -1,9 +1,10 @@
 namespace Membership.Explorer;
 
-/// <summary>Hashes that were seen, where wanted each with a word: 8 or 16 bytes a place, no object. Full at <see cref="EntriesMax"/>; then new ones are not kept and <see cref="IsFull"/> says so.</summary>
+/// <summary>A set of 64-bit hashes, optionally with a 64-bit value for each. A slot takes 8 or 16 bytes, and entries allocate no objects.</summary>
+/// <remarks>Once the table holds <see cref="EntriesMax"/> entries, it drops new hashes and sets <see cref="IsFull"/>.</remarks>
 internal sealed class HashTable
 {
-    /// <summary>Entries kept by default: half a gigabyte at the most.</summary>
+    /// <summary>The default entry limit, which keeps the table within half a gigabyte.</summary>
     public const int EntriesMaxDefault = 1 << 24;
 
     private const int FirstCapacity = 1024;
@@ -23,15 +24,15 @@ internal sealed class HashTable
 
     public int EntriesMax { get; }
 
-    /// <summary>A new hash came when there was no room: <see cref="Count"/> is a lower bound.</summary>
+    /// <summary>Whether a new hash was dropped because the table was full. If so, <see cref="Count"/> is a lower bound.</summary>
     public bool IsFull { get; private set; }
 
-    /// <summary>The last hash was new and there was no room for it.</summary>
+    /// <summary>Whether the most recent hash was new and was dropped because the table was full.</summary>
     private bool IsRefused { get; set; }
 
     public int Count => _kept + (_hasZero ? 1 : 0);
 
-    /// <summary>True when the hash was not there and now is.</summary>
+    /// <summary>Adds a hash. Returns true if the hash was new and has been stored.</summary>
     public bool Add(ulong hash)
     {
         if (hash != 0) return Place(hash, out _) && !IsRefused;
@@ -40,7 +41,7 @@ internal sealed class HashTable
         return isNew;
     }
 
-    /// <summary>The word of a hash, valid until the next call; for a new hash 0. When there is no room for a new one, a word that nobody keeps.</summary>
+    /// <summary>Returns a reference to the value of a hash, adding the hash with the value 0 if it is new. The reference is valid until the next call. If the table is full, a new hash gets a scratch value that is not stored.</summary>
     public ref ulong Word(ulong hash, out bool isNew)
     {
         if (hash == 0)
@@ -74,7 +75,7 @@ internal sealed class HashTable
         IsFull = false;
     }
 
-    /// <summary>True when the hash is new: then it has a place now, or was refused.</summary>
+    /// <summary>Finds or inserts a hash. Returns true if the hash is new, whether it was stored or dropped.</summary>
     private bool Place(ulong hash, out int at)
     {
         at = Find(hash);

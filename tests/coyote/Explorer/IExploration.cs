@@ -2,56 +2,56 @@ using System.Runtime.CompilerServices;
 
 namespace Membership.Explorer;
 
-/// <summary>The only source of nondeterminism of a schedule test: every choice of an iteration is asked for here, so whoever answers owns the schedule.</summary>
+/// <summary>The only source of nondeterminism in a schedule test. The test requests every choice here, so the implementation controls the schedule.</summary>
 /// <remarks>
-/// A test is a function of the answers. Time is the test's own (virtual), threads and clocks do not exist. Schedule choices
-/// (<c>PickNext</c>) and data choices (<see cref="NextInteger"/>) are told apart, because priorities, delay bounds and shrinking treat them differently.
-/// By convention the first actor, false and 0 are the plain course of events and the last ones are faults: a replay that has used up its trace, and shrinking, go that way.
-/// Calls may throw to end the iteration (enough steps, state already explored, assertion failed): let that pass, with <c>finally</c> but without <c>catch</c>.
+/// A test must be a deterministic function of its choices: it uses virtual time, and no real threads or clocks. Schedule choices
+/// (<c>PickNext</c>) are distinct from data choices (<see cref="NextInteger"/>), because priorities, delay bounds and shrinking treat them differently.
+/// By convention, the first actor, false and 0 are the normal case, and the last options are faults. Shrinking prefers the normal case, and a replay chooses it after the end of its trace.
+/// Any call may throw to end the iteration (step bound reached, state already explored, assertion failed). Let that exception propagate: use <c>finally</c>, not <c>catch</c>.
 /// </remarks>
 public interface IExploration
 {
-    /// <summary>A data choice between two.</summary>
+    /// <summary>Chooses a boolean value (a data choice).</summary>
     bool NextBoolean();
 
-    /// <summary>A data choice.</summary>
-    /// <param name="exclusiveMax">From 1 on; the answer is below it.</param>
+    /// <summary>Chooses a non-negative integer (a data choice).</summary>
+    /// <param name="exclusiveMax">The exclusive upper bound of the result. Must be at least 1.</param>
     int NextInteger(int exclusiveMax);
 
-    /// <summary>A schedule choice: which of the enabled actors goes next.</summary>
-    /// <param name="enabledActors">Ids, at least one. The same prefix of answers must lead to the same ids in the same order.</param>
+    /// <summary>Chooses which of the enabled actors runs next (a schedule choice).</summary>
+    /// <param name="enabledActors">The ids of the enabled actors, at least one. The same earlier choices must lead to the same ids in the same order.</param>
     /// <returns>An index into <paramref name="enabledActors"/>.</returns>
     int PickNext(ReadOnlySpan<int> enabledActors);
 
-    /// <summary>A schedule choice among pending events, each with the place (node, link) where it happens: events of one place race, others commute.</summary>
-    /// <param name="enabledEvents">Ids, at least one, stable across runs of one prefix.</param>
-    /// <param name="places">As many; where each event happens.</param>
+    /// <summary>Chooses which pending event runs next (a schedule choice). Each event has a location, such as a node or link. Events at the same location race, and events at different locations commute.</summary>
+    /// <param name="enabledEvents">The ids of the pending events, at least one. The same earlier choices must lead to the same ids.</param>
+    /// <param name="places">The location of each event, in the same order.</param>
     /// <returns>An index into <paramref name="enabledEvents"/>.</returns>
     int PickNext(ReadOnlySpan<int> enabledEvents, ReadOnlySpan<int> places);
 
-    /// <summary>Tells a fingerprint of the whole state: for coverage, and for pruning in exhaustive search.</summary>
+    /// <summary>Reports a hash of the test's whole state. The explorer uses it to measure coverage and to prune an exhaustive search.</summary>
     void Observe(ulong stateHash);
 
     /// <summary>Ends the iteration as failed unless <paramref name="condition"/> holds.</summary>
-    /// <param name="condition">What must hold here.</param>
-    /// <param name="message">Names the invariant; digits in it do not tell failures apart.</param>
+    /// <param name="condition">The condition that must hold.</param>
+    /// <param name="message">Names the invariant. Failures whose messages differ only in digits count as the same failure.</param>
     void Assert(bool condition, string message);
 
-    /// <summary>As <see cref="Assert(bool, string)"/>; the text is only put together when the condition does not hold.</summary>
+    /// <summary>Works like <see cref="Assert(bool, string)"/>, but formats the message only if the condition is false.</summary>
     void Assert(bool condition, [InterpolatedStringHandlerArgument(nameof(condition))] ref AssertionText message)
     {
         if (!condition) Assert(false, message.ToString());
     }
 
-    /// <summary>From here on something is owed: <see cref="Cold"/> must follow before the fair steps of the iteration run out.</summary>
+    /// <summary>Makes a liveness monitor hot, which means that some event must eventually happen. <see cref="Cold"/> must follow within the liveness bound (a number of fairly scheduled steps).</summary>
     void Hot(string monitor);
 
-    /// <summary>What was owed has happened.</summary>
+    /// <summary>Makes a liveness monitor cold, which means that the awaited event has happened.</summary>
     void Cold(string monitor);
 
-    /// <summary>True in a replay that somebody reads: then <see cref="Tell"/> each step. In campaigns it is false, and composing text would be waste.</summary>
+    /// <summary>Whether the test should describe each step with <see cref="Tell"/>. True in a replay that is printed, and false during a search, where formatting text would waste time.</summary>
     bool IsTold { get; }
 
-    /// <summary>One line for the reader of a replay: what happens now, to whom. Never decides anything.</summary>
+    /// <summary>Logs one line that describes the current step of a replay. Logging never affects a choice.</summary>
     void Tell(string line);
 }

@@ -1,26 +1,26 @@
 namespace Membership.Explorer;
 
-/// <summary>Runs a test again and again, each time with other answers, until something fails or the limits are reached.</summary>
+/// <summary>Runs a test repeatedly with different choices, until an iteration fails or a limit is reached.</summary>
 public interface IExplorer
 {
-    /// <summary>For reports and the command line.</summary>
+    /// <summary>The back end's name in reports and on the command line.</summary>
     string Name { get; }
 
-    /// <summary>Explores.</summary>
-    /// <param name="test">A function of the answers it gets; called on several threads at once, one iteration after the other on each.</param>
-    /// <param name="options">Limits, seed, strategies.</param>
+    /// <summary>Explores the schedules of a test.</summary>
+    /// <param name="test">The test, which must be deterministic given its choices. Several threads may call it concurrently, each running one iteration at a time.</param>
+    /// <param name="options">The limits, the seed and the strategies.</param>
     ExploreResult Run(Action<IExploration> test, ExploreOptions options);
 
-    /// <summary>Runs the test once with the answers of a trace.</summary>
-    /// <param name="test">As in <see cref="Run"/>.</param>
-    /// <param name="trace">The answers; where they end or do not fit, the first one is given.</param>
-    /// <param name="options">Limits on steps.</param>
-    /// <param name="tell">Hears each line the test tells.</param>
+    /// <summary>Runs the test once with the choices of a trace.</summary>
+    /// <param name="test">The test; see <see cref="Run"/>.</param>
+    /// <param name="trace">The choices to make. After the trace ends or stops matching the test, the first option is always chosen.</param>
+    /// <param name="options">The step bound and the liveness bound.</param>
+    /// <param name="tell">Receives each line that the test logs.</param>
     ReplayResult Replay(Action<IExploration> test, Trace trace, ExploreOptions options, Action<string>? tell = null);
 }
 
-/// <summary>One run from a trace.</summary>
-/// <param name="Failure">How it failed, or null.</param>
-/// <param name="Steps">Schedule choices made.</param>
-/// <param name="Left">Why and where the trace did not fit the questions any more, or null when it did.</param>
+/// <summary>The result of replaying a trace.</summary>
+/// <param name="Failure">The failure, or null if the run passed.</param>
+/// <param name="Steps">The number of schedule choices that were made.</param>
+/// <param name="Left">Describes where and why the test diverged from the trace, or null if it did not.</param>
 public sealed record ReplayResult(Failure? Failure, int Steps, string? Left);

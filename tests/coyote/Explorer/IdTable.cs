@@ -1,6 +1,6 @@
 namespace Membership.Explorer;
 
-/// <summary>A word per actor or event id, forgotten all at once at the start of an iteration. Grows to the largest iteration, then allocates no more.</summary>
+/// <summary>Maps actor or event ids to 64-bit values, and is cleared in one step at the start of each iteration. The table stops allocating once it has grown to fit the largest iteration.</summary>
 internal sealed class IdTable
 {
     private const int FirstCapacity = 64;
@@ -19,7 +19,7 @@ internal sealed class IdTable
         _generation = 1;
     }
 
-    /// <summary>The word of an id; valid until the next call.</summary>
+    /// <summary>Returns a reference to the value of an id, adding the id if it is new. The reference is valid until the next call.</summary>
     public ref ulong Word(int id, out bool isNew)
     {
         if (_count * 2 >= _ids.Length) Grow();

@@ -1,37 +1,37 @@
 namespace Membership.Explorer;
 
-/// <summary>What one iteration was; one object per thread, filled anew each time.</summary>
+/// <summary>The record of one iteration. Each thread reuses a single instance for all its iterations.</summary>
 internal sealed class IterationOutcome
 {
     private Decision[] _decisions = new Decision[256];
 
-    /// <summary>The answers given, those with an alternative.</summary>
+    /// <summary>The choices that were made, excluding those with only one option.</summary>
     public ReadOnlySpan<Decision> Decisions => _decisions.AsSpan(0, Choices);
 
     public int Choices { get; private set; }
 
-    /// <summary>Schedule choices, forced ones too.</summary>
+    /// <summary>The number of schedule choices, including those with only one option.</summary>
     public int Steps { get; set; }
 
-    /// <summary>The step from which on scheduling was fair.</summary>
+    /// <summary>The first step that was scheduled fairly.</summary>
     public int FairFrom { get; set; }
 
-    /// <summary>Tells schedules apart.</summary>
+    /// <summary>A hash of the sequence of choices, which identifies the schedule.</summary>
     public ulong Path { get; private set; }
 
-    /// <summary>Tells sequences of told states apart.</summary>
+    /// <summary>A hash of the sequence of states that the test reported.</summary>
     public ulong StatesPath { get; set; }
 
-    /// <summary>States told that this thread had not seen.</summary>
+    /// <summary>The number of reported states that this thread had not seen before.</summary>
     public int NewStates { get; set; }
 
-    /// <summary>Choices made when the last of them was told: what follows led to nothing new.</summary>
+    /// <summary>The number of choices made up to the last new state. Later choices reached no new state.</summary>
     public int ChoicesToNews { get; set; }
 
-    /// <summary>The step bound ended it.</summary>
+    /// <summary>Whether the step bound ended the iteration.</summary>
     public bool IsCutOff { get; set; }
 
-    /// <summary>It ended at a state that had been explored.</summary>
+    /// <summary>Whether the iteration ended early because it reached a state that was already explored.</summary>
     public bool IsPruned { get; set; }
 
     public bool HasFailed { get; private set; }
@@ -66,7 +66,7 @@ internal sealed class IterationOutcome
         Path = SplitMix.Mix(Path ^ ((ulong)kind << 60) ^ (uint)value);
     }
 
-    /// <summary>The first failure counts.</summary>
+    /// <summary>Records a failure, unless the iteration has already failed.</summary>
     public void Fail(FailureKind kind, string message, string identity)
     {
         if (HasFailed) return;
@@ -74,7 +74,7 @@ internal sealed class IterationOutcome
         (Kind, Message, Identity) = (kind, message, identity);
     }
 
-    /// <summary>The failure with the trace that leads to it.</summary>
+    /// <summary>Returns the recorded failure, with the trace that leads to it.</summary>
     public Failure ToFailure(bool endsFair = false) => new()
     {
         Kind = Kind,

@@ -1,6 +1,6 @@
 namespace Membership.Explorer;
 
-/// <summary>What is owed in this iteration, and since which fair step.</summary>
+/// <summary>Tracks which liveness monitors are hot in the current iteration, and the fair step at which each became hot.</summary>
 internal sealed class Monitors
 {
     private const int NotOwed = -1;
@@ -9,13 +9,13 @@ internal sealed class Monitors
     private int[] _since = new int[8];
     private int _count;
 
-    /// <summary>How many are owed.</summary>
+    /// <summary>The number of hot monitors.</summary>
     public int Owed { get; private set; }
 
-    /// <summary>The fair step from which on the oldest debt is <c>limit</c> steps old; no step when nothing is owed.</summary>
+    /// <summary>The fair step at which the oldest hot monitor became hot, or <see cref="int.MaxValue"/> if no monitor is hot.</summary>
     public int OldestSince { get; private set; } = int.MaxValue;
 
-    /// <summary>Tells apart sets of debts.</summary>
+    /// <summary>A hash of the set of hot monitors.</summary>
     public ulong Fingerprint { get; private set; }
 
     public void Clear()
@@ -50,7 +50,7 @@ internal sealed class Monitors
         }
     }
 
-    /// <summary>The one owed longest.</summary>
+    /// <summary>Returns the name of the monitor that has been hot for the longest time.</summary>
     public string Oldest()
     {
         for (var i = 0; i < _count; i++)
@@ -76,7 +76,7 @@ internal sealed class Monitors
         return ref _since[_count++];
     }
 
-    /// <summary>The same in every process: it decides what is pruned.</summary>
+    /// <summary>Hashes a monitor's name. The hash must be the same in every process, because it affects which states are pruned.</summary>
     private static ulong KeyOf(string name)
     {
         var key = 0UL;

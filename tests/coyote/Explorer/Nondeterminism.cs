@@ -1,13 +1,13 @@
 namespace Membership.Explorer;
 
-/// <summary>The words for a test that is no function of its answers.</summary>
+/// <summary>Builds the failure for a test that behaves differently in two runs with the same choices.</summary>
 internal static class Nondeterminism
 {
     public const string Identity = "the test is not deterministic";
 
     public static string Say(string what) =>
-        $"The test is not deterministic: {what}. Everything that varies must be asked of IExploration; look for clocks, threads, random hash codes, " +
-        "the order of sets and dictionaries, and state that one iteration leaves to the next.";
+        $"The test is not deterministic: {what}. All nondeterminism must come from IExploration. Check for clocks, threads, randomized hash codes, " +
+        "the iteration order of sets and dictionaries, and state that carries over between iterations.";
 
     public static Failure ToFailure(string what, Trace trace) => new()
     {

@@ -3,16 +3,16 @@ using Membership.Explorer.Strategies;
 
 namespace Membership.Explorer;
 
-/// <summary>Our own explorer: single-threaded runs, several at once, nothing but the test between two choices.</summary>
+/// <summary>The project's own explorer. Each iteration runs on a single thread, with only the test's code between two choices, and several iterations can run in parallel.</summary>
 public sealed class ScheduleExplorer : IExplorer
 {
-    /// <summary>Random walks that find out how many choices an iteration has. Their seeds are fixed, so that any iteration can be run alone.</summary>
+    /// <summary>The number of random walks that estimate how many choices an iteration makes. Their seeds are fixed, so that any iteration can be repeated on its own.</summary>
     private const int ProbeWalks = 8;
 
-    /// <summary>Bytes of stack of a worker: tests may recurse.</summary>
+    /// <summary>The stack size of a worker thread in bytes. It is large because tests may recurse.</summary>
     private const int StackSize = 16 << 20;
 
-    /// <summary>Different failures that are shrunk; all are reported.</summary>
+    /// <summary>The maximum number of distinct failures that are shrunk. Further failures are reported without shrinking.</summary>
     private const int ShrunkMax = 4;
 
     /// <inheritdoc/>
@@ -47,7 +47,7 @@ public sealed class ScheduleExplorer : IExplorer
         return new ReplayResult(outcome.HasFailed ? outcome.ToFailure() with { Trace = trace, Strategy = "replay" } : null, outcome.Steps, outcome.HasFailed ? null : player.Left);
     }
 
-    /// <summary>Choices with an alternative that an iteration has: the most of a few random walks.</summary>
+    /// <summary>Estimates how many schedule choices with more than one option an iteration makes, as the maximum over a few random walks.</summary>
     internal static int ProbeChoices(Action<IExploration> test, ExploreOptions options)
     {
         var usesIt = options.Strategies.Any(choice => choice.Kind is StrategyKind.Pct or StrategyKind.Delay);
@@ -103,15 +103,15 @@ public sealed class ScheduleExplorer : IExplorer
         return null;
     }
 
-    /// <summary>Is it the same when run again? Then what is the least that leads to it?</summary>
+    /// <summary>Replays a failure to verify that it is reproducible, and then shrinks its trace.</summary>
     internal Failure Examine(Action<IExploration> test, ExploreOptions options, Failure failure)
     {
         if (failure.Kind == FailureKind.Nondeterminism) return failure;
         var again = Replay(test, failure.Trace, options);
         if (again.Failure?.Identity != failure.Identity)
         {
-            var second = again.Failure is { } other ? $"\"{other.Message}\"" : $"nothing{(again.Left is { } left ? $" ({left})" : "")}";
-            return Nondeterminism.ToFailure($"the same answers led once to \"{failure.Message}\" and then to {second}", failure.Trace) with
+            var second = again.Failure is { } other ? $"\"{other.Message}\"" : $"no failure{(again.Left is { } left ? $" ({left})" : "")}";
+            return Nondeterminism.ToFailure($"the same choices first led to \"{failure.Message}\" and then to {second}", failure.Trace) with
             {
                 Strategy = failure.Strategy,
                 Seed = failure.Seed,

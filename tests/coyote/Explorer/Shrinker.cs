@@ -3,18 +3,17 @@ using Membership.Explorer.Strategies;
 
 namespace Membership.Explorer;
 
-/// <summary>Looks for the fewest and smallest answers that still lead to the same failure: leaves out chunks, puts 0 for answers, makes numbers smaller, joins what one actor does, and where
-/// none of that helps changes several answers at once.</summary>
+/// <summary>Minimizes a failing trace while keeping the same failure. The shrinker removes chunks of choices, resets choices to 0, lowers numbers, groups the steps of one actor, and finally changes several choices at once.</summary>
 /// <remarks>
-/// What a run does after its list ends: the first answer each time; for something owed for too long a fair random walk instead, so that the list only has to lead to where
-/// no fair schedule helps any more. While trying, the bound on fair steps is lowered; the result must hold with the full one.
+/// After the end of a candidate trace, a run always takes the first option. For a liveness failure it continues as a fair random walk instead, so that the trace only has to reach a state from which
+/// no fair schedule recovers. Candidates run with a reduced liveness bound, and the result is verified with the full bound.
 /// </remarks>
 public sealed class Shrinker
 {
     private const int LivenessStepsLowered = 8;
     private const int LivenessStepsMin = 100;
 
-    /// <summary>Jumps without success after which shrinking gives up.</summary>
+    /// <summary>The number of consecutive unsuccessful random mutations after which the shrinker stops trying them.</summary>
     private const int Jumps = 250;
 
     private const int JumpZerosMax = 4;
@@ -30,9 +29,9 @@ public sealed class Shrinker
     private Decision[] _best;
     private Cost _bestCost;
 
-    /// <param name="test">As in <see cref="IExplorer.Run"/>.</param>
-    /// <param name="options">Its bounds and <see cref="ExploreOptions.ShrinkRunsMax"/>.</param>
-    /// <param name="failure">What must still happen.</param>
+    /// <param name="test">The test; see <see cref="IExplorer.Run"/>.</param>
+    /// <param name="options">The test's step bounds and the shrinking budget, <see cref="ExploreOptions.ShrinkRunsMax"/>.</param>
+    /// <param name="failure">The failure that the shrunk trace must still cause.</param>
     public Shrinker(Action<IExploration> test, ExploreOptions options, Failure failure)
     {
         _test = test;
@@ -44,10 +43,10 @@ public sealed class Shrinker
         _exploration = ExplorationWith(Math.Max(Math.Min(LivenessStepsMin, options.LivenessSteps), options.LivenessSteps / LivenessStepsLowered));
     }
 
-    /// <summary>Runs taken so far.</summary>
+    /// <summary>The number of test runs that shrinking has used so far.</summary>
     public int Runs { get; private set; }
 
-    /// <summary>The least found; the trace of the failure itself when nothing less was.</summary>
+    /// <summary>Returns the smallest failing trace found, or the original trace if no smaller one was found.</summary>
     public Trace Shrink()
     {
         if (!Adopts(_best, isFirst: true)) return _failure.Trace;
@@ -130,7 +129,7 @@ public sealed class Shrinker
         return Adopts(list);
     }
 
-    /// <summary>Where one actor's steps are interrupted, its next step is tried before the interruption.</summary>
+    /// <summary>Reduces context switches: where another actor interrupts an actor, tries to move the interrupted actor's next step before the interruption.</summary>
     private bool JoinActors()
     {
         var improved = false;
@@ -149,7 +148,7 @@ public sealed class Shrinker
         return improved;
     }
 
-    /// <summary>Where no single change helps any more, several at once may: some answers become plain, one becomes another, and what was by id is by index.</summary>
+    /// <summary>Tries to escape a local minimum by changing several choices at once. An attempt resets some choices to 0, may randomize one, and may match schedule choices by index instead of by actor id.</summary>
     private bool JumpAbout()
     {
         var improved = false;
@@ -174,7 +173,7 @@ public sealed class Shrinker
         return improved;
     }
 
-    /// <summary>Runs a list; when the same failure comes out of it and the answers really given are less, they are the best from now on.</summary>
+    /// <summary>Runs a candidate trace. If the same failure occurs and the choices actually made cost less than the best trace so far, they become the new best trace.</summary>
     private bool Adopts(Decision[] list, bool isFirst = false)
     {
         Runs++;
@@ -197,7 +196,7 @@ public sealed class Shrinker
         return decisions;
     }
 
-    /// <summary>What is less for a reader: first fewer answers, then fewer that are not plain, then fewer changes of place, then smaller numbers.</summary>
+    /// <summary>Ranks traces by how easy they are to read: first by fewer choices, then by fewer nonzero choices, then by fewer switches between locations, then by smaller numbers.</summary>
     private readonly record struct Cost(int Length, int NotPlain, int Switches, long Sum) : IComparable<Cost>
     {
         public static Cost Of(ReadOnlySpan<Decision> decisions)

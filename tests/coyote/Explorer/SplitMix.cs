@@ -1,13 +1,13 @@
 namespace Membership.Explorer;
 
-/// <summary>SplitMix64 (Steele et al., 2014): one word of state, good enough to draw schedules, the same everywhere.</summary>
+/// <summary>The SplitMix64 random number generator (Steele et al., 2014). It has 64 bits of state, is good enough for random schedules, and gives the same sequence on every platform.</summary>
 internal struct SplitMix
 {
     private ulong _state;
 
     public SplitMix(ulong seed) => _state = Mix(seed);
 
-    /// <summary>Spreads a word over all 64 bits.</summary>
+    /// <summary>Hashes a value so that each input bit affects all 64 output bits.</summary>
     public static ulong Mix(ulong word)
     {
         word += 0x9E3779B97F4A7C15;
@@ -23,6 +23,6 @@ internal struct SplitMix
         return drawn;
     }
 
-    /// <summary>From 0 to below <paramref name="exclusiveMax"/>; the bias of at most exclusiveMax / 2^32 does not matter here.</summary>
+    /// <summary>Returns a random integer from 0 up to, but excluding, <paramref name="exclusiveMax"/>. The bias of at most exclusiveMax / 2^32 is negligible here.</summary>
     public int Below(int exclusiveMax) => (int)(((Next() >> 32) * (ulong)exclusiveMax) >> 32);
 }

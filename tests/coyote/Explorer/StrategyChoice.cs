@@ -2,45 +2,45 @@ using System.Globalization;
 
 namespace Membership.Explorer;
 
-/// <summary>The ways to answer.</summary>
+/// <summary>The algorithms that can make a test's choices.</summary>
 public enum StrategyKind
 {
-    /// <summary>Uniform among the enabled. Fair.</summary>
+    /// <summary>Random walk: chooses uniformly among the enabled actors. This strategy is fair.</summary>
     Random,
 
-    /// <summary>Random priorities per id, lowered at a few random steps (Burckhardt et al., "A Randomized Scheduler with Probabilistic Guarantees", 2010).</summary>
+    /// <summary>Probabilistic concurrency testing: each id has a random priority, which is lowered at a few random steps (Burckhardt et al., "A Randomized Scheduler with Probabilistic Guarantees", 2010).</summary>
     Pct,
 
-    /// <summary>Partial order sampling: a random priority per pending event, drawn anew for those that race with the one just run (Yuan et al., 2018).</summary>
+    /// <summary>Partial order sampling: each pending event has a random priority. Events that race with the event that just ran get new priorities (Yuan et al., 2018).</summary>
     Pos,
 
-    /// <summary>The first enabled, but for a few random steps that put it behind all others (Emmi et al., "Delay-Bounded Scheduling", 2011).</summary>
+    /// <summary>Delay bounding: runs the first enabled actor, except at a few random steps that move it behind all others (Emmi et al., "Delay-Bounded Scheduling", 2011).</summary>
     Delay,
 
-    /// <summary>All schedules and data, one after the other.</summary>
+    /// <summary>Depth-first search: enumerates all schedule choices and data choices.</summary>
     Dfs,
 
-    /// <summary>Changed copies of runs that reached new states.</summary>
+    /// <summary>Coverage-guided search: mutates earlier runs that reached new states.</summary>
     Coverage,
 }
 
-/// <summary>A strategy and its one number: for PCT the depth d of the bug, for delay bounding and depth-first search the delays allowed.</summary>
-/// <param name="Kind">Which.</param>
-/// <param name="Depth">Its number; 0 where there is none, and for depth-first search no bound on delays.</param>
+/// <summary>A strategy and its parameter: the bug depth d for PCT, or the number of allowed delays for delay bounding and depth-first search.</summary>
+/// <param name="Kind">The strategy's algorithm.</param>
+/// <param name="Depth">The strategy's parameter, or 0 if it has none. For depth-first search, 0 means that delays are unbounded.</param>
 public readonly record struct StrategyChoice(StrategyKind Kind, int Depth = 0)
 {
     private const int PctDepthDefault = 3;
     private const int DelaysDefault = 3;
 
-    /// <summary>What is used when nothing else is asked for: wide ones, deep ones and one that learns.</summary>
+    /// <summary>The default mix of strategies: some for breadth, some for deep bugs, and one that is guided by coverage.</summary>
     public static IReadOnlyList<StrategyChoice> Portfolio { get; } =
     [
         new(StrategyKind.Random), new(StrategyKind.Pct, 3), new(StrategyKind.Pos), new(StrategyKind.Delay, 2),
         new(StrategyKind.Coverage), new(StrategyKind.Pct, 10), new(StrategyKind.Pos), new(StrategyKind.Delay, 6),
     ];
 
-    /// <summary>Reads names as in <c>pct3,pos,random</c>; <c>portfolio</c> stands for all of <see cref="Portfolio"/>.</summary>
-    /// <returns>Null when a name is unknown.</returns>
+    /// <summary>Parses a comma-separated list of strategy names, such as <c>pct3,pos,random</c>. The name <c>portfolio</c> expands to <see cref="Portfolio"/>.</summary>
+    /// <returns>The strategies, or null if a name is unknown or the list is empty.</returns>
     public static IReadOnlyList<StrategyChoice>? Parse(string names)
     {
         var all = new List<StrategyChoice>();
@@ -53,7 +53,7 @@ public readonly record struct StrategyChoice(StrategyKind Kind, int Depth = 0)
         return all.Count == 0 ? null : all;
     }
 
-    /// <summary>The name as <see cref="Parse"/> reads it.</summary>
+    /// <summary>Returns the strategy's name in the form that <see cref="Parse"/> accepts.</summary>
     public override string ToString() => Kind.ToString().ToLowerInvariant() + (Depth == 0 ? "" : Depth.ToString(CultureInfo.InvariantCulture));
 
     private static StrategyChoice? One(string name)

@@ -3,7 +3,7 @@ using Membership.Explorer.Strategies;
 
 namespace Membership.Explorer;
 
-/// <summary>A strategy of one thread and what it did.</summary>
+/// <summary>One thread's instance of a strategy, together with its statistics.</summary>
 internal sealed class StrategySlot(StrategyChoice choice, Strategy strategy)
 {
     public StrategyChoice Choice { get; } = choice;
@@ -20,7 +20,7 @@ internal sealed class StrategySlot(StrategyChoice choice, Strategy strategy)
 
     public List<string> Found { get; } = [];
 
-    /// <summary>Searching a tree leaf by leaf, each neighbour is new and none is interesting.</summary>
+    /// <summary>Whether this strategy's runs enter the corpus for coverage-guided search. Depth-first search is excluded: it visits neighbouring leaves of a tree, which are all new but not interesting.</summary>
     public bool FeedsCorpus => Strategy is not DepthFirstSearch;
 
     public static StrategySlot Create(StrategyChoice choice, int expectedChoices, Corpus corpus, bool maySearch) => new(choice, choice.Kind switch
@@ -31,7 +31,7 @@ internal sealed class StrategySlot(StrategyChoice choice, Strategy strategy)
         StrategyKind.Delay => new DelayStrategy(choice.Depth, expectedChoices),
         StrategyKind.Coverage => new CoverageGuided(corpus),
         StrategyKind.Dfs when maySearch => new DepthFirstSearch(choice.Depth),
-        StrategyKind.Dfs => new PartialOrderSampling(),     // two searches from the same root would see the same
+        StrategyKind.Dfs => new PartialOrderSampling(),     // a second depth-first search would only repeat the first
         _ => throw new UnreachableException($"unknown strategy {choice}"),
     });
 

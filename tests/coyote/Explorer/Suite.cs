@@ -1,49 +1,49 @@
 namespace Membership.Explorer;
 
-/// <summary>One model with what must always hold in it, ready to be explored.</summary>
+/// <summary>A named schedule test: a model, the property that it must satisfy, and the limits for exploring it.</summary>
 public sealed record Suite
 {
-    /// <summary>Words joined by hyphens, as in <c>ring-formation</c>.</summary>
+    /// <summary>The suite's name, in words joined by hyphens, such as <c>ring-formation</c>.</summary>
     public required string Name { get; init; }
 
-    /// <summary>One sentence: what never happens, and what always happens in the end.</summary>
+    /// <summary>One sentence that states the checked property: what never happens (safety) and what eventually happens (liveness).</summary>
     public required string Promise { get; init; }
 
-    /// <summary>One iteration. A function of the answers alone; several threads call it at once, each one iteration after the other.</summary>
+    /// <summary>Runs one iteration, which must depend only on its choices. Several threads call this concurrently, each running one iteration at a time.</summary>
     public required Action<IExploration> Explore { get; init; }
 
-    /// <summary>As in <see cref="ExploreOptions.StepsMax"/>.</summary>
+    /// <summary>The suite's step bound; see <see cref="ExploreOptions.StepsMax"/>.</summary>
     public int StepsMax { get; init; } = 1000;
 
-    /// <summary>As in <see cref="ExploreOptions.LivenessSteps"/>.</summary>
+    /// <summary>The suite's liveness bound; see <see cref="ExploreOptions.LivenessSteps"/>.</summary>
     public int LivenessSteps { get; init; } = 5000;
 
-    /// <summary>Which strategies serve it unless others are asked for, as <see cref="StrategyChoice.Parse"/> reads them: <c>dfs</c> for a model small enough to be exhausted.</summary>
+    /// <summary>The suite's default strategies, in the syntax of <see cref="StrategyChoice.Parse"/>. Use <c>dfs</c> for a model that is small enough for an exhaustive search.</summary>
     public string Strategies { get; init; } = "portfolio";
 
-    /// <summary>For <c>dfs</c>: the search must come to its end, within this many iterations; 0 when it need not.</summary>
+    /// <summary>For <c>dfs</c>, the number of iterations within which the search must finish, or 0 if it need not finish.</summary>
     public long ExhaustedWithin { get; init; }
 
-    /// <summary>Set where the suite must fail: the alarm is being tested, and a run that finds nothing is the failure.</summary>
+    /// <summary>Whether the suite is a canary: it has a deliberate bug to test the explorer, so a run that finds no failure is an error.</summary>
     public bool MustFail { get; init; }
 
-    /// <summary>The options of a run of this suite.</summary>
+    /// <summary>The default options for exploring this suite.</summary>
     public ExploreOptions Options => new()
     {
         StepsMax = StepsMax,
         LivenessSteps = LivenessSteps,
-        Strategies = StrategyChoice.Parse(Strategies) ?? throw new InvalidOperationException($"suite {Name}: \"{Strategies}\" names no strategies"),
+        Strategies = StrategyChoice.Parse(Strategies) ?? throw new InvalidOperationException($"suite {Name}: \"{Strategies}\" is not a valid list of strategies"),
     };
 
-    /// <summary>Explores it and throws what it finds, with the trace in the message: for a unit test of the suite.</summary>
-    /// <exception cref="ExplorationFailedException">Something failed.</exception>
+    /// <summary>Explores the suite from a unit test. A failure is thrown as an exception whose message contains the trace.</summary>
+    /// <exception cref="ExplorationFailedException">At least one iteration failed.</exception>
     public ExploreResult Check(long iterations, ulong seed = 1) =>
         new ScheduleExplorer().Run(Explore, Options with { Iterations = iterations, Seed = seed }).ThrowIfFailed();
 }
 
-/// <summary>Suites of one assembly: every public class that has this and a constructor without parameters is found by the runner, in each <c>Membership.Exploration*.dll</c> beside it.</summary>
+/// <summary>Provides suites to the runner. The runner finds every public implementation with a parameterless constructor in the <c>Membership.Exploration*.dll</c> files in its directory.</summary>
 public interface ISuites
 {
-    /// <summary>The suites, always the same ones in the same order.</summary>
+    /// <summary>The provided suites. Every call must return the same suites in the same order.</summary>
     IEnumerable<Suite> All { get; }
 }

@@ -4,18 +4,18 @@ using System.Text;
 
 namespace Membership.Explorer;
 
-/// <summary>The answers of one iteration on one line: whoever gives them again sees the same run.</summary>
+/// <summary>The choices of one iteration, which can be written as one line of text. Replaying them reproduces the iteration.</summary>
 /// <remarks>
-/// <c>s3 s0*4 b1 i7</c>: schedule choice by index, the same one four times, a boolean, an integer. Where the line ends, the first answer is given: first actor, false, 0.
-/// <c>f12</c> at the front: steps count as fair from the 12th on (only where something owed did not happen). <c>r</c> at the end: go on as a fair random walk with a fixed seed.
+/// <c>s3 s0*4 b1 i7</c> means schedule choice 3, schedule choice 0 four times, the boolean true and the integer 7. After the end of the trace, the first option is chosen: the first actor, false or 0.
+/// A leading <c>f12</c> marks the steps from step 12 on as fair; it appears only in liveness failures. A trailing <c>r</c> continues the run as a fair random walk with a fixed seed.
 /// <c>-</c> is the empty trace.
 /// </remarks>
 public sealed class Trace
 {
-    /// <summary>A longer line is not a trace.</summary>
+    /// <summary>The maximum number of choices in a trace.</summary>
     public const int DecisionsMax = 1 << 20;
 
-    /// <summary>A trace of these answers.</summary>
+    /// <summary>Creates a trace from a list of choices.</summary>
     public Trace(IReadOnlyList<Decision> decisions, int? fairFrom = null, bool endsFair = false)
     {
         Decisions = decisions;
@@ -23,19 +23,19 @@ public sealed class Trace
         EndsFair = endsFair;
     }
 
-    /// <summary>The answers in order.</summary>
+    /// <summary>The choices, in the order in which they were made.</summary>
     public IReadOnlyList<Decision> Decisions { get; }
 
-    /// <summary>The step from which on scheduling was fair, where that matters.</summary>
+    /// <summary>The first step that was scheduled fairly, or null if fairness is irrelevant to the trace.</summary>
     public int? FairFrom { get; }
 
-    /// <summary>After the last answer a fair random walk follows, not the first answer each time.</summary>
+    /// <summary>Whether the run continues as a fair random walk after the last choice, instead of always taking the first option.</summary>
     public bool EndsFair { get; }
 
-    /// <summary>Reads what <see cref="ToString"/> wrote.</summary>
-    /// <param name="text">The line.</param>
-    /// <param name="trace">The trace, when it is one.</param>
-    /// <param name="error">What is wrong with it and where, when it is none.</param>
+    /// <summary>Parses the text form that <see cref="ToString"/> produces.</summary>
+    /// <param name="text">The trace as one line of text.</param>
+    /// <param name="trace">The parsed trace, if the text is valid.</param>
+    /// <param name="error">The error and its position, if the text is invalid.</param>
     public static bool TryParse(string text, [NotNullWhen(true)] out Trace? trace, [NotNullWhen(false)] out string? error)
     {
         var decisions = new List<Decision>();
@@ -48,7 +48,7 @@ public sealed class Trace
             var word = words[at];
             if (endsFair)
             {
-                error = $"word {at + 1}: \"{word}\" comes after the end \"r\"";
+                error = $"element {at + 1}: \"{word}\" follows \"r\", which must be the last element";
                 return false;
             }
             if (word == "-") continue;
@@ -56,7 +56,7 @@ public sealed class Trace
             else if (word[0] == 'f' && at == 0 && TryNumber(word.AsSpan(1), out var from)) fairFrom = from;
             else if (!TryDecision(word, decisions))
             {
-                error = $"word {at + 1}: \"{word}\" is none of s, b, i with a number and perhaps *times, f with a number at the front, r at the end";
+                error = $"element {at + 1}: \"{word}\" is invalid. Expected sN, bN or iN with an optional *COUNT, a leading fN, or a trailing r";
                 return false;
             }
         }
@@ -65,11 +65,11 @@ public sealed class Trace
         return true;
     }
 
-    /// <summary>Reads a line that is known to be a trace.</summary>
-    /// <exception cref="FormatException">It is none; the message says where.</exception>
+    /// <summary>Parses a trace that is expected to be valid.</summary>
+    /// <exception cref="FormatException">The text is not a valid trace. The message gives the position of the error.</exception>
     public static Trace Parse(string text) => TryParse(text, out var trace, out var error) ? trace : throw new FormatException(error);
 
-    /// <summary>The line.</summary>
+    /// <summary>Formats the trace as one line of text.</summary>
     public override string ToString()
     {
         var line = new StringBuilder();

@@ -3,13 +3,13 @@ using Membership.Explorer.Strategies;
 
 namespace Membership.Explorer;
 
-/// <summary>One thread's share of an exploration: each n-th iteration, with strategies, states and a corpus of its own.</summary>
+/// <summary>Runs one thread's part of an exploration: every n-th iteration, with its own strategies, set of seen states and corpus.</summary>
 internal sealed class Worker
 {
-    /// <summary>Different failures kept; beyond it only their number would grow.</summary>
+    /// <summary>The maximum number of distinct failures that a worker keeps. Further failures are dropped.</summary>
     private const int FailuresMax = 16;
 
-    /// <summary>States and schedules told apart per thread.</summary>
+    /// <summary>The maximum number of distinct states, and of distinct schedules, that one thread tracks.</summary>
     private const int EntriesMax = 1 << 22;
 
     private readonly Action<IExploration> _test;
@@ -21,7 +21,7 @@ internal sealed class Worker
     private readonly StrategySlot[] _slots;
     private readonly TracePlayer _player = new();
 
-    /// <param name="number">From 0 to below <paramref name="jobs"/>.</param>
+    /// <param name="number">The worker's zero-based index, less than <paramref name="jobs"/>.</param>
     public Worker(Action<IExploration> test, ExploreOptions options, int number, int jobs, int expectedChoices)
     {
         _test = test;
@@ -38,17 +38,17 @@ internal sealed class Worker
 
     public HashTable Schedules { get; } = new(EntriesMax);
 
-    /// <summary>One per strategy.</summary>
+    /// <summary>The worker's strategy instances, one for each distinct strategy.</summary>
     public IReadOnlyList<StrategySlot> Slots { get; }
 
     public List<Failure> Failures { get; } = [];
 
     public long CutOff { get; private set; }
 
-    /// <summary>What the thread died of, if it was not the test.</summary>
+    /// <summary>The exception that stopped this worker, if the explorer itself failed and not the test.</summary>
     public Exception? Died { get; private set; }
 
-    /// <summary>Runs until the limits are reached or <paramref name="isOver"/> says that another thread is done.</summary>
+    /// <summary>Runs iterations until a limit is reached or <paramref name="isOver"/> reports that the exploration must stop.</summary>
     public void Run(long started, Func<bool> isOver, Action failed)
     {
         try
@@ -96,7 +96,7 @@ internal sealed class Worker
 
     private StrategySlot? NextSlot(ulong seed)
     {
-        var first = (int)(SplitMix.Mix(seed) % (ulong)_slots.Length);     // mixed: each thread has every n-th seed and needs every strategy
+        var first = (int)(SplitMix.Mix(seed) % (ulong)_slots.Length);     // hash the seed, because a thread gets only every n-th seed but must use every strategy
         for (var i = 0; i < _slots.Length; i++)
         {
             var slot = _slots[(first + i) % _slots.Length];

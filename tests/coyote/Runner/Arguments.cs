@@ -3,10 +3,10 @@ using Membership.Explorer;
 
 namespace Membership.Exploration;
 
-/// <summary>A mistake of whoever typed the command.</summary>
+/// <summary>Reports an invalid command line or regressions file to the user.</summary>
 internal sealed class UsageException(string message) : Exception(message);
 
-/// <summary>The words after the program's name.</summary>
+/// <summary>The runner's parsed command-line arguments.</summary>
 internal sealed class Arguments
 {
     private static readonly string[] WithValue = ["suite", "iterations", "seconds", "exhaust", "strategy", "seed", "jobs", "steps", "explorer", "replay", "regressions"];
@@ -16,7 +16,7 @@ internal sealed class Arguments
 
     private readonly Dictionary<string, string> _values = [];
 
-    /// <summary>Null when a word is unknown or lacks its value, and for --help.</summary>
+    /// <summary>Parses the command line. Returns null for an unknown option, a missing value or --help.</summary>
     public static Arguments? Parse(string[] words)
     {
         var arguments = new Arguments();
@@ -39,10 +39,10 @@ internal sealed class Arguments
         if (Text(name) is not { } text) return otherwise;
         return long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
             ? number
-            : throw new UsageException($"--{name} {text}: a whole number from 0 on is needed");
+            : throw new UsageException($"--{name} {text}: expected a non-negative integer");
     }
 
-    /// <summary>The suites asked for; those that must fail only by name.</summary>
+    /// <summary>Returns the suites selected by --suite. Without that option, returns all suites except the canaries, which are meant to fail.</summary>
     public IReadOnlyList<Suite> Choose(IReadOnlyList<Suite> known)
     {
         if (Text("suite") is not { } names) return [.. known.Where(suite => !suite.MustFail)];
@@ -50,17 +50,17 @@ internal sealed class Arguments
         foreach (var name in names.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
             var fitting = known.Where(suite => name.EndsWith('*') ? suite.Name.StartsWith(name[..^1], StringComparison.Ordinal) : suite.Name == name).ToList();
-            if (fitting.Count == 0) throw new UsageException($"--suite {name}: no suite has this name. Known: {string.Join(", ", known.Select(suite => suite.Name))}");
+            if (fitting.Count == 0) throw new UsageException($"--suite {name}: unknown suite. Valid suites: {string.Join(", ", known.Select(suite => suite.Name))}");
             chosen.AddRange(fitting.Except(chosen));
         }
         return chosen;
     }
 
-    /// <summary>Such a search runs to its end, whatever number of iterations was asked for; other strategies, a limit on time or length, and Coyote, which cannot, take that back.</summary>
+    /// <summary>Returns whether the suite's exhaustive search must run to completion, regardless of --iterations. It need not with --strategy, --seconds or a lower --exhaust limit, or on Coyote, which cannot search exhaustively.</summary>
     public bool MustBeExhausted(Suite suite) =>
         suite.ExhaustedWithin > 0 && suite.ExhaustedWithin <= Number("exhaust", long.MaxValue) && !Has("strategy") && !Has("seconds") && Explorer() is ScheduleExplorer;
 
-    /// <summary>The suite's options with what was asked for.</summary>
+    /// <summary>Returns the suite's options with the command-line overrides applied.</summary>
     public ExploreOptions Apply(Suite suite)
     {
         var options = suite.Options;
@@ -79,17 +79,17 @@ internal sealed class Arguments
         };
     }
 
-    /// <summary>The back end asked for.</summary>
+    /// <summary>Returns the back end selected by --explorer, or the default one.</summary>
     public IExplorer Explorer()
     {
         var name = Text("explorer") ?? Explorers.All[0].Name;
         return Explorers.All.FirstOrDefault(explorer => explorer.Name == name)
-            ?? throw new UsageException($"--explorer {name}: known are {string.Join(", ", Explorers.All.Select(explorer => explorer.Name))}");
+            ?? throw new UsageException($"--explorer {name}: unknown explorer. Valid explorers: {string.Join(", ", Explorers.All.Select(explorer => explorer.Name))}");
     }
 
     private IReadOnlyList<StrategyChoice> Strategies(IReadOnlyList<StrategyChoice> otherwise)
     {
         if (Text("strategy") is not { } names) return otherwise;
-        return StrategyChoice.Parse(names) ?? throw new UsageException($"--strategy {names}: known are random, pctD, pos, delayD, dfs, dfsD, coverage, portfolio, with D a number from 1 on");
+        return StrategyChoice.Parse(names) ?? throw new UsageException($"--strategy {names}: unknown strategy. Valid strategies: random, pctD, pos, delayD, dfs, dfsD, coverage, portfolio, where D is a positive integer");
     }
 }

@@ -5,7 +5,7 @@ using Membership.Explorer;
 
 namespace Membership.Exploration;
 
-/// <summary>Every regression once, then every suite for as long as asked.</summary>
+/// <summary>The runner's default mode: replays each regression trace once, and then explores each selected suite up to the requested limits.</summary>
 internal sealed class CampaignRun(Arguments arguments)
 {
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
@@ -20,7 +20,7 @@ internal sealed class CampaignRun(Arguments arguments)
     public int Run(IReadOnlyList<Suite> known)
     {
         var chosen = arguments.Choose(known);
-        if (chosen.Count == 0) throw new UsageException("there is no suite to explore: build the runner together with the projects beside it that hold suites");
+        if (chosen.Count == 0) throw new UsageException("no suites found: build the runner together with the suite projects in tests/coyote");
         var explorer = arguments.Explorer();
         ReplayRegressions(known, chosen);
         foreach (var suite in chosen) One(suite, explorer);
@@ -44,7 +44,7 @@ internal sealed class CampaignRun(Arguments arguments)
         if (complaint is null) _passed++;
         else _failed++;
 
-        var report = JsonNode.Parse(result.ToJson())!.AsObject(); // our own text: an object
+        var report = JsonNode.Parse(result.ToJson())!.AsObject(); // ToJson always produces a JSON object
         report["suite"] = suite.Name;
         report["complaint"] = complaint;
         _reports.Add(report);
@@ -54,19 +54,19 @@ internal sealed class CampaignRun(Arguments arguments)
         foreach (var failure in result.Failures)
         {
             Say($"       replay: --suite {suite.Name} --replay \"{failure.Shrunk ?? failure.Trace}\"{(arguments.Text("steps") is { } steps ? $" --steps {steps}" : "")}");
-            if (failure.Shrunk is not null) Say($"       as found ({failure.Trace.Decisions.Count} choices): \"{failure.Trace}\"");
+            if (failure.Shrunk is not null) Say($"       original trace ({failure.Trace.Decisions.Count} choices): \"{failure.Trace}\"");
             Say(Indent(failure.Details));
         }
     }
 
-    /// <summary>What is wrong with the result, or null.</summary>
+    /// <summary>Returns the reason why the suite failed, or null if it passed.</summary>
     private string? Complaint(Suite suite, ExploreResult result)
     {
-        if (result.Failures.Count > 0) return $"{result.Failures.Count} different failures; the promise was: {suite.Promise}";
-        if (result.Iterations > 0 && result.CutOff == result.Iterations) return $"each of the {result.Iterations} iterations was cut off by the bound on steps: none came to the end it is judged by";
+        if (result.Failures.Count > 0) return $"{result.Failures.Count} distinct failures; the suite's property is: {suite.Promise}";
+        if (result.Iterations > 0 && result.CutOff == result.Iterations) return $"the step bound cut off all {result.Iterations} iterations, so none reached its final checks";
         if (!arguments.MustBeExhausted(suite) || result.Search is not { } search) return null;
-        if (!search.IsExhausted) return $"the search should come to its end within {suite.ExhaustedWithin} iterations and did not";
-        return search is { IsComplete: false, DelaysMax: 0 } ? $"the search should leave nothing out, and the bound on steps cut off {search.CutOff} iterations" : null;
+        if (!search.IsExhausted) return $"the exhaustive search did not finish within {suite.ExhaustedWithin} iterations";
+        return search is { IsComplete: false, DelaysMax: 0 } ? $"the search must be exhaustive, but the step bound cut off {search.CutOff} iterations" : null;
     }
 
     private void ReplayRegressions(IReadOnlyList<Suite> known, IReadOnlyList<Suite> chosen)
@@ -76,7 +76,7 @@ internal sealed class CampaignRun(Arguments arguments)
             if (known.FirstOrDefault(suite => suite.Name == name) is not { } suite)
             {
                 _failed++;
-                SayOfRegression($"FAILED regression of {name}: no suite has this name");
+                SayOfRegression($"FAILED regression of {name}: unknown suite");
                 continue;
             }
             if (!chosen.Contains(suite)) continue;
@@ -89,7 +89,7 @@ internal sealed class CampaignRun(Arguments arguments)
             else if (result.Left is { } left)
             {
                 _failed++;
-                SayOfRegression($"FAILED regression of {name} no longer fits the suite ({left}), so it checks nothing: find it again, or drop the line. \"{trace}\"");
+                SayOfRegression($"FAILED regression of {name}: the trace no longer matches the suite ({left}), so it checks nothing. Record a new trace or delete the line. \"{trace}\"");
             }
             else
             {

@@ -2,7 +2,7 @@ using Membership.Explorer;
 
 namespace Membership.Exploration;
 
-/// <summary>Models with a planted bug. A run that does not find them has a broken alarm.</summary>
+/// <summary>Canary suites: models with a deliberate bug. If a run does not find these bugs, the explorer's failure detection is broken.</summary>
 public sealed class Canaries : ISuites
 {
     private const int Clients = 2;
@@ -13,7 +13,7 @@ public sealed class Canaries : ISuites
         new Suite
         {
             Name = "canary-lost-update",
-            Promise = "Two clients that each add one to a register leave 2 in it. They do not: both may read before either writes.",
+            Promise = "Two clients that each increment a register leave 2 in it. Deliberate bug: both may read before either writes.",
             Explore = LostUpdate,
             StepsMax = 20,
             MustFail = true,
@@ -21,7 +21,7 @@ public sealed class Canaries : ISuites
         new Suite
         {
             Name = "canary-never-cooled",
-            Promise = "A request is answered in the end. It is not: a server that is asked while it starts forgets the question.",
+            Promise = "Every request eventually gets a response. Deliberate bug: the server loses a request that arrives before it has started.",
             Explore = Forgotten,
             StepsMax = 50,
             LivenessSteps = 100,
@@ -30,7 +30,7 @@ public sealed class Canaries : ISuites
         new Suite
         {
             Name = "canary-throws",
-            Promise = "Nothing throws. One data choice of sixteen does.",
+            Promise = "No exception is thrown. Deliberate bug: one of the sixteen options of a data choice throws.",
             Explore = Throws,
             StepsMax = 20,
             MustFail = true,
@@ -90,6 +90,6 @@ public sealed class Canaries : ISuites
 
     private static void Throws(IExploration exploration)
     {
-        if (exploration.NextInteger(16) == 11) throw new InvalidOperationException("eleven");
+        if (exploration.NextInteger(16) == 11) throw new InvalidOperationException("deliberate exception for option eleven");
     }
 }

@@ -2,10 +2,10 @@ using Membership.Explorer;
 
 namespace Membership.Exploration;
 
-/// <summary>Proves that the alarm works: what is planted must be found, must replay, and must become shorter.</summary>
+/// <summary>Tests the explorer itself (--canary): the deliberate bug in each canary suite must be found, must replay, and must shrink to a short trace.</summary>
 internal sealed class CanaryRun(Arguments arguments)
 {
-    /// <summary>Choices that are enough to show any of the planted bugs.</summary>
+    /// <summary>The maximum length of a shrunk trace. Every canary's bug can be triggered with this many choices.</summary>
     private const int ChoicesMax = 4;
 
     public int Run(IReadOnlyList<Suite> known)
@@ -15,11 +15,11 @@ internal sealed class CanaryRun(Arguments arguments)
         foreach (var suite in known.Where(suite => suite.MustFail))
         {
             var complaint = Complaint(suite, explorer.Run(suite.Explore, arguments.Apply(suite)), out var found);
-            Console.WriteLine(complaint is null ? $"ok     {suite.Name}: found as it must be: {found}" : $"FAILED {suite.Name}: {complaint}");
+            Console.WriteLine(complaint is null ? $"ok     {suite.Name}: found the expected failure: {found}" : $"FAILED {suite.Name}: {complaint}");
             if (complaint is null) passed++;
             else failed++;
         }
-        if (passed + failed == 0) Console.WriteLine("FAILED: no suite that must fail was found, so nothing proves the alarm");
+        if (passed + failed == 0) Console.WriteLine("FAILED: no canary suite was found, so failure detection is untested");
         Console.WriteLine($"{passed} passed, {failed} failed, 0 skipped");
         return passed > 0 && failed == 0 ? 0 : 1;
     }
@@ -27,10 +27,10 @@ internal sealed class CanaryRun(Arguments arguments)
     private static string? Complaint(Suite suite, ExploreResult result, out Failure? found)
     {
         found = result.Failures is [var first, ..] ? first : null;
-        if (found is null) return $"its bug was not found in {result.Iterations} iterations: the alarm is broken";
+        if (found is null) return $"the deliberate bug was not found in {result.Iterations} iterations: failure detection is broken";
         var least = found.Shrunk ?? found.Trace;
         var again = new ScheduleExplorer().Replay(suite.Explore, Trace.Parse(least.ToString()), suite.Options);
-        if (again.Failure?.Identity != found.Identity) return $"\"{least}\" does not show \"{found.Message}\" again";
-        return least.Decisions.Count > ChoicesMax ? $"\"{least}\" should have been shrunk to {ChoicesMax} choices" : null;
+        if (again.Failure?.Identity != found.Identity) return $"the trace \"{least}\" does not reproduce \"{found.Message}\"";
+        return least.Decisions.Count > ChoicesMax ? $"the trace \"{least}\" should have been shrunk to at most {ChoicesMax} choices" : null;
     }
 }

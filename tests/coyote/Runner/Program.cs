@@ -2,28 +2,28 @@ using System.Globalization;
 
 namespace Membership.Exploration;
 
-/// <summary>Explores suites from a shell.</summary>
+/// <summary>The command-line runner for the schedule exploration suites.</summary>
 internal static class Program
 {
     private const int Usage = 64;
 
     private const string Help = """
-        (nothing)                                  every suite and every line of the regressions
-        --list                                     names and promises
-        --suite NAME[,NAME]                        these alone; NAME may end in * 
-          --iterations N  --seconds S              per suite, whichever comes first (default 1000 iterations); what must be exhausted runs to its
-                                                   end unless --seconds or --strategy is given
-          --exhaust N                              run to their end only the searches that need at most N iterations
+        (no options)                               replay every regression trace, then explore every suite
+        --list                                     list the suites and the property that each one checks
+        --suite NAME[,NAME]                        run only these suites; NAME may end in *
+          --iterations N  --seconds S              limits per suite, whichever is reached first (default 1000 iterations);
+                                                   exhaustive searches run to completion unless --seconds or --strategy is given
+          --exhaust N                              complete only the exhaustive searches that need at most N iterations
           --strategy X[,X]                         random, pctD, pos, delayD, dfs, dfsD, coverage, portfolio
-          --seed B  --jobs J  --all-failures       base seed, threads, go on after a failure
-          --no-shrink  --steps N                   failures as found; another bound on steps
-          --explorer NAME                          membership (ours, the default) or coyote (Microsoft Coyote)
-          --json                                   the report for programs
-        --replay "TRACE" --suite NAME [--shrink]   one run, told step by step; then the least that fails the same way
-        --canary                                   the suites that must fail: 0 only when each failure is found, replays and shrinks
-        --regressions FILE                         instead of the file beside the program
+          --seed B  --jobs J  --all-failures       base seed; number of threads; continue after a failure
+          --no-shrink  --steps N                   do not shrink failing traces; override the step bound
+          --explorer NAME                          membership (the project's own, default) or coyote (Microsoft Coyote)
+          --json                                   print the report as JSON
+        --replay "TRACE" --suite NAME [--shrink]   replay one trace step by step; --shrink then minimizes a failing trace
+        --canary                                   run the suites with deliberate bugs; each bug must be found, replay and shrink
+        --regressions FILE                         read regression traces from FILE instead of the file next to the runner
 
-        Ends with 0 only when nothing failed. The last line is "N passed, N failed, N skipped".
+        Exits 0 only if nothing failed. The last line is "N passed, N failed, N skipped".
         """;
 
     public static int Main(string[] args)

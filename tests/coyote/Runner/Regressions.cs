@@ -2,16 +2,16 @@ using Membership.Explorer;
 
 namespace Membership.Exploration;
 
-/// <summary>Traces that once failed: a line each, the suite's name and the trace.</summary>
+/// <summary>Reads the regression traces, which are traces that failed in the past. Each line of the file has a suite name and a trace.</summary>
 internal static class Regressions
 {
     private const string FileName = "regressions.txt";
 
-    /// <exception cref="UsageException">A line is no trace, or the file is not there.</exception>
+    /// <exception cref="UsageException">The file does not exist, or a line has an invalid trace.</exception>
     public static IEnumerable<(string Suite, Trace Trace)> Read(string? path)
     {
         path ??= Path.Combine(AppContext.BaseDirectory, FileName);
-        if (!File.Exists(path)) throw new UsageException($"{path} is not there: it holds the traces that once failed, one \"SUITE TRACE\" a line");
+        if (!File.Exists(path)) throw new UsageException($"regressions file not found: {path}. It lists traces that failed in the past, one \"SUITE TRACE\" per line");
         var number = 0;
         foreach (var line in File.ReadLines(path))
         {

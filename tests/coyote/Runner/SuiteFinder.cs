@@ -3,7 +3,7 @@ using Membership.Explorer;
 
 namespace Membership.Exploration;
 
-/// <summary>Finds the suites of every <c>Membership.Exploration*.dll</c> beside the program.</summary>
+/// <summary>Finds the suites in every <c>Membership.Exploration*.dll</c> in the runner's directory.</summary>
 internal static class SuiteFinder
 {
     public static IReadOnlyList<Suite> Find()
@@ -14,9 +14,9 @@ internal static class SuiteFinder
             .SelectMany(assembly => assembly.GetExportedTypes())
             .Where(type => typeof(ISuites).IsAssignableFrom(type) && type is { IsAbstract: false, IsInterface: false })
             .OrderBy(type => type.FullName, StringComparer.Ordinal)
-            .SelectMany(type => ((ISuites)Activator.CreateInstance(type)!).All) // a type with a public constructor without parameters, as ISuites asks for
+            .SelectMany(type => ((ISuites)Activator.CreateInstance(type)!).All) // ISuiteProvider requires a public parameterless constructor
             .ToList();
         var twice = suites.GroupBy(suite => suite.Name).FirstOrDefault(group => group.Count() > 1);
-        return twice is null ? suites : throw new InvalidOperationException($"two suites are called {twice.Key}: a name must lead to one suite");
+        return twice is null ? suites : throw new InvalidOperationException($"two suites are named {twice.Key}; suite names must be unique");
     }
 }

@@ -5,7 +5,7 @@ using Microsoft.Coyote.Specifications;
 
 namespace Membership.Explorer.Coyote;
 
-/// <summary>The iterations of one exploration on Coyote, and their sums.</summary>
+/// <summary>Runs the iterations of one exploration on Microsoft Coyote and accumulates their statistics.</summary>
 internal sealed class CoyoteCampaign
 {
     private readonly Action<IExploration> _test;
@@ -19,7 +19,7 @@ internal sealed class CoyoteCampaign
     private long _cutOff;
     private int _settled;
 
-    /// <param name="isTimeOver">From then on iterations do nothing: an engine that is stopped from outside loses the trace it was about to write.</param>
+    /// <param name="isTimeOver">Once this returns true, iterations return immediately. Stopping Coyote's engine from outside would lose the trace that it is about to write.</param>
     public CoyoteCampaign(Action<IExploration> test, ExploreOptions options, Func<bool> isTimeOver)
     {
         _isTimeOver = isTimeOver;
@@ -36,7 +36,7 @@ internal sealed class CoyoteCampaign
 
     public string? FirstIdentity => _failures is [var first, ..] ? first.Identity : null;
 
-    /// <summary>What Coyote runs. A failure of ours becomes one of Coyote's.</summary>
+    /// <summary>Runs one iteration as Coyote's test method, and reports a failure to Coyote as a failed assertion.</summary>
     public void Iteration(ICoyoteRuntime runtime)
     {
         if (_isTimeOver()) return;
@@ -59,7 +59,7 @@ internal sealed class CoyoteCampaign
         Specification.Assert(false, "{0}", outcome.Message);
     }
 
-    /// <summary>After each engine: every bug Coyote reports must be one that we saw, and its own trace must lead there again.</summary>
+    /// <summary>Cross-checks the results after each engine run. Every bug that Coyote reports must match a recorded failure, and Coyote's own trace must reproduce it.</summary>
     public void Settle(IEnumerable<string> coyoteBugs, Func<string?> replay)
     {
         foreach (var bug in coyoteBugs)
@@ -71,10 +71,10 @@ internal sealed class CoyoteCampaign
         _settled = _failures.Count;
         var first = _failures[0];
         if (replay() is { } again && again == first.Identity) return;
-        _failures[0] = first with { Details = $"Coyote's own trace does not lead to it again.\n{first.Details}" };
+        _failures[0] = first with { Details = $"Coyote's own trace does not reproduce this failure.\n{first.Details}" };
     }
 
-    /// <summary>The report; each failure is examined by our own explorer, which runs the trace without Coyote.</summary>
+    /// <summary>Builds the result. The project's own explorer verifies and shrinks each failure, replaying its trace without Coyote.</summary>
     public ExploreResult Report(string name, TimeSpan elapsed, Func<Failure, Failure> examine) => new()
     {
         Explorer = name,

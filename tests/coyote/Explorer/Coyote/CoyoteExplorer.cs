@@ -5,20 +5,20 @@ using Microsoft.Coyote.SystematicTesting;
 
 namespace Membership.Explorer.Coyote;
 
-/// <summary>The same tests on Microsoft Coyote: its engine runs the iterations and owns all randomness, our strategies choose with what it draws.</summary>
+/// <summary>Runs schedule tests on Microsoft Coyote. Coyote's engine drives the iterations and supplies all randomness, from which the project's strategies make their choices.</summary>
 /// <remarks>
-/// Everything an iteration does follows from Coyote's generator, so Coyote's own traces replay it. Nothing is learned from one iteration to the next: coverage guidance
-/// walks at random here, and depth-first search samples. Coyote has global state: one thread, and iterations in slices, because it keeps each run's path in memory.
+/// An iteration depends only on Coyote's random generator, so Coyote's own traces can replay it. Nothing carries over between iterations, so coverage-guided search
+/// becomes a random walk and depth-first search is replaced by sampling. The explorer uses one thread, because Coyote has global state. It runs the iterations in batches, because Coyote keeps each run's path in memory.
 /// </remarks>
 public sealed class CoyoteExplorer : IExplorer
 {
-    /// <summary>Iterations of one engine.</summary>
+    /// <summary>The maximum number of iterations that one Coyote engine runs.</summary>
     private const uint SliceMax = 500;
 
-    /// <summary>Coyote's own bounds lie so many times above ours: they catch what ours cannot see, a test that draws data without end.</summary>
+    /// <summary>The factor by which Coyote's step bounds exceed the explorer's. Coyote's bounds catch what the explorer's step bound cannot: a test that makes data choices forever.</summary>
     private const long Slack = 16;
 
-    /// <summary>Coyote gives an iteration up that takes no step for so long, milliseconds by the wall clock. Never, for a busy machine is slower than any guess; what hangs is found by counting steps.</summary>
+    /// <summary>Coyote's deadlock timeout in wall-clock milliseconds, after which it abandons an iteration that takes no step. The timeout is effectively disabled, because a busy host can exceed any value. Hangs are detected by counting steps.</summary>
     private const uint StandstillMax = int.MaxValue;
 
     private readonly ScheduleExplorer _own = new();
@@ -45,11 +45,11 @@ public sealed class CoyoteExplorer : IExplorer
         return campaign.Report(Name, Stopwatch.GetElapsedTime(started), failure => _own.Examine(test, options, failure));
     }
 
-    /// <summary>A trace of ours: the answers are known, so there is nothing for Coyote to choose.</summary>
+    /// <summary>Replays a trace with the project's own explorer. All choices are known, so Coyote is not needed.</summary>
     public ReplayResult Replay(Action<IExploration> test, Trace trace, ExploreOptions options, Action<string>? tell = null) => _own.Replay(test, trace, options, tell);
 
-    /// <summary>Runs Coyote's own trace of a failure.</summary>
-    /// <returns>What failed then, or null.</returns>
+    /// <summary>Replays a failure from Coyote's own trace format.</summary>
+    /// <returns>The identity of the failure in the replay, or null if the replay passed.</returns>
     private static string? Replay(Action<IExploration> test, ExploreOptions options, string trace)
     {
         var again = new CoyoteCampaign(test, options, () => false);
@@ -59,7 +59,7 @@ public sealed class CoyoteExplorer : IExplorer
         return again.FirstIdentity;
     }
 
-    /// <summary>What Coyote would say is in our report.</summary>
+    /// <summary>Creates a logger that discards Coyote's output, because the exploration's result already contains that information.</summary>
     private static TextWriterLogger Silent() => new(TextWriter.Null, VerbosityLevel.Error);
 
     private static Configuration Configure(ExploreOptions options, uint seed)

@@ -3,12 +3,12 @@ using CoyoteMonitor = Microsoft.Coyote.Specifications.Monitor;
 
 namespace Membership.Explorer.Coyote;
 
-/// <summary>What the test sees on Coyote: our seam, which also tells Coyote the state and whether anything is owed.</summary>
+/// <summary>Wraps the <see cref="IExploration"/> that a test uses on Coyote, and also reports the state hash and the liveness monitors to Coyote.</summary>
 internal sealed class CoyoteSeam(IExploration seam) : IExploration
 {
     private readonly HashSet<string> _owed = [];
 
-    /// <summary>The state told last, as Coyote's state hash.</summary>
+    /// <summary>The state that the test reported last, folded to the 32 bits of Coyote's state hash.</summary>
     public int StateHash { get; private set; }
 
     public bool IsTold => seam.IsTold;
@@ -43,7 +43,7 @@ internal sealed class CoyoteSeam(IExploration seam) : IExploration
 
     public void Tell(string line) => seam.Tell(line);
 
-    /// <summary>An iteration that was cut off owes nothing.</summary>
+    /// <summary>Makes all liveness monitors cold, because an iteration that was cut off has not violated liveness.</summary>
     public void Forgive()
     {
         if (_owed.Count == 0) return;
@@ -56,7 +56,7 @@ internal sealed class CoyoteSeam(IExploration seam) : IExploration
         if (_owed.Count == 0) Specification.Monitor<Debts>(new Debts.Paid());
     }
 
-    /// <summary>Coyote's view of what is owed: hot while anything is.</summary>
+    /// <summary>A Coyote monitor that is hot while any of the test's liveness monitors is hot.</summary>
     internal sealed class Debts : CoyoteMonitor
     {
         internal sealed class Due : Event;

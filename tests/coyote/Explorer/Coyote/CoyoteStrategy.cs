@@ -3,7 +3,7 @@ using Microsoft.Coyote.Random;
 
 namespace Membership.Explorer.Coyote;
 
-/// <summary>One of our strategies above Coyote's generator: its seed is drawn there, data choices are made there, and each schedule choice draws once, so that Coyote counts the step.</summary>
+/// <summary>Adapts a strategy to Coyote's random generator, which supplies the strategy's seed and all data choices. Each schedule choice also calls the generator once, so that Coyote counts the step.</summary>
 internal sealed class CoyoteStrategy(Generator generator, Strategy inner) : Strategy
 {
     public override void Begin(ulong seed)
@@ -33,6 +33,6 @@ internal sealed class CoyoteStrategy(Generator generator, Strategy inner) : Stra
 
     public override bool TurnFair() => inner.TurnFair() && base.TurnFair();
 
-    /// <summary>Coyote interrupts the thread to end an iteration.</summary>
+    /// <summary>Excludes thread interruption from test failures, because Coyote interrupts the thread to end an iteration.</summary>
     public override bool IsFailure(Exception thrown) => thrown.GetBaseException() is not ThreadInterruptedException;
 }

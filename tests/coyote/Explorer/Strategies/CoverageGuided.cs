@@ -1,12 +1,12 @@
 namespace Membership.Explorer.Strategies;
 
-/// <summary>Beginnings of runs, each up to the last state that nobody had seen, kept to be gone on from in other ways. One per thread.</summary>
+/// <summary>Stores prefixes of earlier runs for coverage-guided search. Each prefix ends at the last new state that its run reached. Each thread has its own corpus.</summary>
 internal sealed class Corpus
 {
-    /// <summary>Beginnings kept; a new one takes the place of a random old one.</summary>
+    /// <summary>The maximum number of stored prefixes. In a full corpus, a new prefix replaces a random one.</summary>
     public const int RunsMax = 256;
 
-    /// <summary>The one least often used of so many drawn is taken.</summary>
+    /// <summary>The number of prefixes that are sampled at random for each selection. The least used of them is selected.</summary>
     private const int Drawn = 3;
 
     private readonly List<Decision[]> _runs = [];
@@ -37,13 +37,13 @@ internal sealed class Corpus
     }
 }
 
-/// <summary>Plays the beginning of a run up to its last new state and goes on at random; now and then it changes the beginning too: cuts it, splices two, swaps neighbours, gives another answer.</summary>
+/// <summary>Replays a prefix of an earlier run that reached new states, and then continues at random. Sometimes the prefix is mutated first, by truncating it, splicing it with another, swapping two adjacent choices or changing one choice.</summary>
 internal sealed class CoverageGuided(Corpus corpus) : Strategy
 {
-    /// <summary>One in so many iterations is a plain random walk: what nobody has tried cannot be found by changing what was tried.</summary>
+    /// <summary>One in this many iterations is a plain random walk, to reach behaviour that no mutation of an earlier run would find.</summary>
     private const int FreshOneIn = 8;
 
-    /// <summary>One in so many beginnings is changed.</summary>
+    /// <summary>One in this many prefixes is mutated before it is replayed.</summary>
     private const int ChangedOneIn = 4;
 
     private readonly TracePlayer _player = new();

@@ -1,10 +1,10 @@
 namespace Membership.Explorer.Strategies;
 
-/// <summary>All answers, schedule and data, one iteration after the other: the last answer that has an alternative takes the next one.</summary>
+/// <summary>Enumerates all schedule choices and data choices depth-first. Each iteration advances the last choice that still has an untried option.</summary>
 /// <remarks>
-/// Actors: whoever ran last comes first, then those after it. Events: in the order of the test. The n-th in that order costs n delays. States that the test tells are
-/// explored once: first by their hash alone, which is sound as long as no iteration is cut off by the step bound. Once one is, the search starts over and explores a state
-/// again when it is reached with more steps or delays left than before.
+/// Actors are tried starting with the one that ran last, followed by those after it. Events are tried in the order in which the test lists them. Option n in that order costs n delays.
+/// Each reported state is explored once. At first a state is identified by its hash alone, which is sound as long as the step bound cuts off no iteration. After the first cut-off, the search restarts, and it explores a state
+/// again if it reaches that state with more steps or delays left than before.
 /// </remarks>
 internal sealed class DepthFirstSearch : Strategy
 {
@@ -22,19 +22,19 @@ internal sealed class DepthFirstSearch : Strategy
     private bool _exact;
     private string? _contradiction;
 
-    /// <param name="delaysMax">Delays allowed; 0 for any number.</param>
+    /// <param name="delaysMax">The number of allowed delays, or 0 for no limit.</param>
     public DepthFirstSearch(int delaysMax) => _delaysMax = delaysMax == 0 ? Unbounded : delaysMax;
 
-    /// <summary>Nothing is left within the bounds.</summary>
+    /// <summary>Whether every schedule within the step and delay bounds has been explored.</summary>
     public bool IsExhausted { get; private set; }
 
-    /// <summary>Alternatives left out because they cost too many delays.</summary>
+    /// <summary>The number of alternatives that were skipped because they exceed the delay bound.</summary>
     public long LeftOut { get; private set; }
 
-    /// <summary>Iterations cut off by the step bound since the search (re)started.</summary>
+    /// <summary>The number of iterations that the step bound cut off since the search started or restarted.</summary>
     public long CutOff { get; private set; }
 
-    /// <summary>Iterations ended at a state that had been explored.</summary>
+    /// <summary>The number of iterations that ended early because they reached an explored state.</summary>
     public long Pruned { get; private set; }
 
     public override string? Contradiction => _contradiction;
@@ -87,7 +87,7 @@ internal sealed class DepthFirstSearch : Strategy
     {
         if (_at < _length)
         {
-            _contradiction ??= $"after the same {_at} choices the test once asked for another one and this time ended";
+            _contradiction ??= $"after the same {_at} choices, the test requested another choice in an earlier run but ended in this run";
             IsExhausted = true;
             return;
         }
@@ -140,7 +140,7 @@ internal sealed class DepthFirstSearch : Strategy
         }
         else if (frame.Offered != offered || frame.IsSchedule != isSchedule)
         {
-            _contradiction ??= $"after the same {_at - 1} choices it offered {frame.Offered} answers once and {offered} this time";
+            _contradiction ??= $"after the same {_at - 1} choices, the test offered {frame.Offered} options in an earlier run and {offered} in this run";
             return 0;
         }
         return frame.Chosen;

@@ -1,6 +1,6 @@
 namespace Membership.Explorer.Strategies;
 
-/// <summary>POS: the pending event of the lowest random rank goes next, then those at its place draw anew. An actor's events race with nobody else's.</summary>
+/// <summary>Partial order sampling (POS): the pending event with the lowest random rank runs next, and the other events at its location then get new ranks. Steps of different actors are treated as independent.</summary>
 internal sealed class PartialOrderSampling : Strategy
 {
     private readonly IdTable _ranks = new();

@@ -1,6 +1,6 @@
 namespace Membership.Explorer.Strategies;
 
-/// <summary>Uniform among the enabled.</summary>
+/// <summary>A fair strategy that makes every choice uniformly at random.</summary>
 internal sealed class RandomWalk : Strategy
 {
     private SplitMix _random;

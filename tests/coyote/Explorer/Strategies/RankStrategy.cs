@@ -1,9 +1,9 @@
 namespace Membership.Explorer.Strategies;
 
-/// <summary>The enabled id of the lowest rank goes next; at a few steps drawn beforehand it is put behind all others first. PCT and delay bounding differ in the first ranks.</summary>
+/// <summary>Runs the enabled id with the lowest rank. At a few change points, chosen at random in advance, that id is first demoted behind all others. PCT and delay bounding differ in their initial ranks.</summary>
 internal abstract class RankStrategy : Strategy
 {
-    /// <summary>Ranks from here on are those of ids that were put behind.</summary>
+    /// <summary>The start of the range of ranks that is reserved for demoted ids.</summary>
     private const ulong Behind = 1UL << 63;
 
     private readonly int[] _changes;
@@ -14,8 +14,8 @@ internal abstract class RankStrategy : Strategy
     private int _nextChange;
     private ulong _behind;
 
-    /// <param name="changes">How many steps put somebody behind.</param>
-    /// <param name="expectedChoices">They are drawn below this number of choices.</param>
+    /// <param name="changes">The number of change points, each of which demotes one id.</param>
+    /// <param name="expectedChoices">The expected number of schedule choices. All change points lie below this number.</param>
     protected RankStrategy(int changes, int expectedChoices)
     {
         _changes = new int[changes];
@@ -67,13 +67,13 @@ internal abstract class RankStrategy : Strategy
     }
 }
 
-/// <summary>PCT: random first ranks, depth - 1 changes.</summary>
+/// <summary>Probabilistic concurrency testing (PCT): random initial ranks, and depth - 1 change points.</summary>
 internal sealed class PctStrategy(int depth, int expectedChoices) : RankStrategy(Math.Max(0, depth - 1), expectedChoices)
 {
     protected override ulong FirstRank(ref SplitMix random) => random.Next();
 }
 
-/// <summary>Delay bounding: all first ranks alike, so the first enabled goes; each delay is a change.</summary>
+/// <summary>Delay bounding: all initial ranks are equal, so the first enabled id runs. Each delay is one change point.</summary>
 internal sealed class DelayStrategy(int delays, int expectedChoices) : RankStrategy(delays, expectedChoices)
 {
     protected override ulong FirstRank(ref SplitMix random) => 0;

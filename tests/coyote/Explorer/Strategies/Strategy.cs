@@ -1,47 +1,47 @@
 namespace Membership.Explorer.Strategies;
 
-/// <summary>Answers the questions of one iteration after the other. One instance per thread.</summary>
+/// <summary>Makes the choices for a sequence of iterations. Each thread has its own instance.</summary>
 internal abstract class Strategy
 {
-    /// <summary>From here on every enabled actor is chosen sooner or later; only such steps count against what is owed.</summary>
+    /// <summary>Whether scheduling is now fair, so that every enabled actor is eventually chosen. Only fair steps count towards the liveness bound.</summary>
     public bool IsFair { get; protected set; }
 
-    /// <summary>A new iteration; everything it does follows from the seed and what this instance has learned.</summary>
+    /// <summary>Starts an iteration. Its choices depend only on the seed and on what this instance learned in earlier iterations.</summary>
     public abstract void Begin(ulong seed);
 
-    /// <summary>Which of at least two goes next. <paramref name="places"/> is empty when <paramref name="ids"/> are actors, else as long.</summary>
+    /// <summary>Chooses which of at least two ids runs next. <paramref name="places"/> is empty if <paramref name="ids"/> are actors, and otherwise holds each event's location.</summary>
     public abstract int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> places);
 
-    /// <summary>The only one enabled goes next: an actor, or an event.</summary>
+    /// <summary>Notifies the strategy of a step in which only one actor or event was enabled.</summary>
     public virtual void Forced(int id, bool isActor)
     {
     }
 
-    /// <summary>A number below <paramref name="exclusiveMax"/>, which is at least 2.</summary>
+    /// <summary>Chooses a non-negative integer less than <paramref name="exclusiveMax"/>, which is at least 2.</summary>
     public abstract int Integer(int exclusiveMax);
 
-    /// <summary>One of two.</summary>
+    /// <summary>Chooses a boolean value.</summary>
     public virtual bool Boolean() => Integer(2) == 1;
 
-    /// <summary>Schedule fairly from now on.</summary>
-    /// <returns>False when this strategy cannot.</returns>
+    /// <summary>Switches to fair scheduling for the rest of the iteration.</summary>
+    /// <returns>False if this strategy cannot schedule fairly.</returns>
     public virtual bool TurnFair()
     {
         IsFair = true;
         return true;
     }
 
-    /// <summary>The test tells its state. False: everything from here on has been explored, end the iteration.</summary>
+    /// <summary>Receives a state that the test reported. Returns false to end the iteration, if everything reachable from that state has been explored.</summary>
     public virtual bool GoesOnFrom(ulong state, int stepsLeft) => true;
 
-    /// <summary>The iteration is over.</summary>
+    /// <summary>Notifies the strategy that the iteration has ended.</summary>
     public virtual void End(IterationOutcome outcome)
     {
     }
 
-    /// <summary>False for an exception that the ground below this strategy throws for its own ends.</summary>
+    /// <summary>Returns whether an exception is a test failure. Returns false for an exception that the underlying engine throws for its own control flow.</summary>
     public virtual bool IsFailure(Exception thrown) => true;
 
-    /// <summary>In words, how this iteration showed that the test is not deterministic; null when it did not.</summary>
+    /// <summary>Describes how this iteration showed that the test is not deterministic, or null if it did not.</summary>
     public virtual string? Contradiction => null;
 }

@@ -1,15 +1,15 @@
 namespace Membership.Explorer.Strategies;
 
-/// <summary>Gives the answers of a list; afterwards the first answer each time, or a fair random walk.</summary>
+/// <summary>Replays a list of recorded choices. After the list ends, the player always takes the first option or continues as a fair random walk.</summary>
 /// <remarks>
-/// Exactly: by index, and at the first question that does not fit the list is left for good. Loosely (for changed lists): by id, passing over answers nobody asks for.
+/// Exact replay matches choices by index, and abandons the list at the first choice that does not match the test. Loose replay is for mutated lists: it matches by actor id and skips choices that do not apply.
 /// </remarks>
 internal sealed class TracePlayer : Strategy
 {
-    /// <summary>The seed of the walk after the end of a trace: fixed, so that the trace alone decides.</summary>
+    /// <summary>The seed of the random walk after the end of a trace. It is fixed, so that the trace alone determines the run.</summary>
     public const ulong SeedAfterEnd = 20100313;
 
-    /// <summary>Played loosely: answers for ids that are not enabled, passed over for one question at most.</summary>
+    /// <summary>In loose replay, the maximum number of recorded choices with disabled ids that are skipped for one schedule choice.</summary>
     private const int PassedOverMax = 8;
 
     private Decision[] _list = new Decision[256];
@@ -24,10 +24,10 @@ internal sealed class TracePlayer : Strategy
     private bool _isLeft;
     private SplitMix _random;
 
-    /// <summary>In words, where the list did not fit the questions; null when it did. Only when played exactly.</summary>
+    /// <summary>Describes where the test diverged from the recorded choices, or null if it did not. Set only in exact replay.</summary>
     public string? Left { get; private set; }
 
-    /// <summary>Answers given before the list was used up.</summary>
+    /// <summary>The number of choices that were made before the recorded list ran out.</summary>
     public int AnswersFromList { get; private set; }
 
     public void Load(ReadOnlySpan<Decision> list, bool isLoose, int? fairFrom = null, bool endsFair = false)
@@ -97,9 +97,9 @@ internal sealed class TracePlayer : Strategy
     {
         if (IsUsedUp()) return -1;
         var next = _list[_at];
-        if (next.Kind != ChoiceKind.Schedule) return Leave($"the test asked who goes next where the trace has an answer of kind {next.Kind}");
+        if (next.Kind != ChoiceKind.Schedule) return Leave($"the test requested a schedule choice, but the trace has a choice of kind {next.Kind}");
         if (next.Value >= ids.Length || (next.Offered != 0 && next.Offered != ids.Length)) return Leave(Offers(ids.Length, next));
-        if (next.Offered != 0 && next.Actor != ids[next.Value]) return Leave($"answer {next.Value} was actor or event {next.Actor} and is {ids[next.Value]} now");
+        if (next.Offered != 0 && next.Actor != ids[next.Value]) return Leave($"option {next.Value} was actor or event {next.Actor} in the recorded run, but is {ids[next.Value]} now");
         _at++;
         return next.Value;
     }
@@ -129,7 +129,7 @@ internal sealed class TracePlayer : Strategy
     {
         if (IsUsedUp()) return -1;
         var next = _list[_at];
-        if (next.Kind != kind) return Leave($"the test asked for {kind} where the trace has an answer of kind {next.Kind}");
+        if (next.Kind != kind) return Leave($"the test requested a choice of kind {kind}, but the trace has one of kind {next.Kind}");
         if (next.Value >= exclusiveMax || (next.Offered != 0 && next.Offered != exclusiveMax)) return Leave(Offers(exclusiveMax, next));
         _at++;
         return next.Value;
@@ -158,5 +158,5 @@ internal sealed class TracePlayer : Strategy
     }
 
     private static string Offers(int now, Decision then) =>
-        then.Offered == 0 ? $"there are only {now} answers and the trace has number {then.Value}" : $"{then.Offered} answers were offered once and {now} this time";
+        then.Offered == 0 ? $"there are only {now} options, but the trace selects option {then.Value}" : $"there were {then.Offered} options in the recorded run, but there are {now} now";
 }

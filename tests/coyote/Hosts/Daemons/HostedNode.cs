@@ -15,8 +15,8 @@ using Membership.Replication;
 
 namespace Membership.Exploration.Hosts.Daemons;
 
-/// <summary>One daemon of a world without its sockets and files: the ring thread with its node, the logs, the services of the groups.</summary>
-[SuppressMessage("Design", "CA1001", Justification = "Lives as long as its iteration.")]
+/// <summary>An in-memory daemon in a <see cref="World"/>, without sockets or files. It has the real ring thread, protocol node, delivery logs and group services.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The instance lives until its iteration ends.")]
 internal sealed class HostedNode
 {
     private const int LogBytes = 256 * 1024;
@@ -32,12 +32,12 @@ internal sealed class HostedNode
     private readonly GroupEventRouter _hub;
     private readonly ReceiptTable _receipts;
 
-    /// <param name="ring">Its network.</param>
-    /// <param name="id">From 1.</param>
-    /// <param name="nodes">Configured nodes.</param>
-    /// <param name="boot">Which start of it.</param>
-    /// <param name="submitCapacity">Messages that may wait for the ring thread.</param>
-    /// <param name="keys">Of the cluster.</param>
+    /// <param name="ring">The in-memory network that the node uses.</param>
+    /// <param name="id">The node id, starting at 1.</param>
+    /// <param name="nodes">The number of configured nodes.</param>
+    /// <param name="boot">The incarnation number, which counts the starts of this node's daemon.</param>
+    /// <param name="submitCapacity">The number of messages that can be queued for the ring thread.</param>
+    /// <param name="keys">The cluster keys, or null for a default key.</param>
     public HostedNode(MemoryRing ring, ushort id, int nodes, ulong boot = 1, int submitCapacity = 4096, IReadOnlyList<ClusterKey>? keys = null)
     {
         _world = ring.World;
@@ -64,34 +64,34 @@ internal sealed class HostedNode
         _world.Shows(() => (uint)Members | ((ulong)(uint)Groups.SessionCount << 16) | (HasStopped ? 1UL << 32 : 0) | (_leaving.IsCancellationRequested ? 1UL << 33 : 0));
     }
 
-    /// <summary>The ring thread's host.</summary>
+    /// <summary>The host that runs this node's ring thread.</summary>
     public RingHost Host { get; }
 
-    /// <summary>Its network.</summary>
+    /// <summary>The node's transport on the in-memory network.</summary>
     public MemoryPorts Ports { get; }
 
-    /// <summary>Those of its sessions.</summary>
+    /// <summary>The in-memory fast-path connections of this node's sessions.</summary>
     public MemoryLanes Lanes { get; }
 
-    /// <summary>Shared by its sessions.</summary>
+    /// <summary>The services that all group sessions of this node share.</summary>
     public GroupServices Services { get; }
 
-    /// <summary>Its group service.</summary>
+    /// <summary>The node's gRPC group service.</summary>
     public GroupApi Groups { get; }
 
-    /// <summary>Its verdicts.</summary>
+    /// <summary>The history of the node's quorum states.</summary>
     public QuorumHistory Verdicts { get; }
 
-    /// <summary>Members of its regular view; 0 before the first.</summary>
+    /// <summary>The number of members in the node's latest regular view, or 0 before the first view.</summary>
     public int Members => _views.LastRegular?.View.Members.Count ?? 0;
 
-    /// <summary>Fires when the daemon leaves.</summary>
+    /// <summary>A token that is cancelled when the daemon starts to leave the cluster.</summary>
     public CancellationToken Leaving => _leaving.Token;
 
-    /// <summary>It takes no more calls: it has left.</summary>
+    /// <summary>Whether the daemon has stopped and no longer accepts calls.</summary>
     public bool HasStopped { get; private set; }
 
-    /// <summary>What the daemon does at SIGTERM: leave, answer, end the streams.</summary>
+    /// <summary>Stops the daemon as SIGTERM does: leaves the cluster, completes the outstanding receipts and ends the streams.</summary>
     public async Task StopAsync()
     {
         await _leaving.CancelAsync();
@@ -100,7 +100,7 @@ internal sealed class HostedNode
         await EndAsync();
     }
 
-    /// <summary>Its process dies: nobody is answered any more.</summary>
+    /// <summary>Simulates a crash of the daemon's process. Clients get no further responses.</summary>
     public void Kill()
     {
         HasStopped = true;
@@ -109,7 +109,7 @@ internal sealed class HostedNode
         _thread.Abandon();
     }
 
-    /// <summary>Fires when the process is killed.</summary>
+    /// <summary>A token source that is cancelled when the daemon is killed.</summary>
     public CancellationTokenSource Killed { get; } = new();
 
     private async Task EndAsync()
@@ -129,7 +129,7 @@ internal sealed class HostedNode
         return result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Errors));
     }
 
-    /// <summary>A disk that writes whenever it is picked.</summary>
+    /// <summary>A fake disk. Each write completes when the explorer schedules it.</summary>
     private sealed class MemoryDisk(World world) : IReservationStore
     {
         public void Request(ulong upTo, IReservationSink sink) => world.Spawn("disk", () =>

@@ -5,21 +5,21 @@ using Proto = Membership.V1;
 
 namespace Membership.Exploration.Hosts.Daemons;
 
-/// <summary>Carries the session calls of the SDK to a daemon of the same world; while there is none they fail as without a daemon.</summary>
+/// <summary>Routes the client library's session calls to an in-memory daemon. While no daemon is set, calls fail as if the daemon were not running.</summary>
 internal sealed class MemoryInvoker(World world) : CallInvoker
 {
     private readonly List<MemoryCall> _calls = [];
 
-    /// <summary>The daemon that listens; null: nobody does.</summary>
+    /// <summary>The daemon that accepts calls, or null if no daemon is listening.</summary>
     public HostedNode? Node { get; set; }
 
-    /// <summary>Calls made so far.</summary>
+    /// <summary>The number of calls made so far.</summary>
     public int Calls => _calls.Count;
 
-    /// <summary>Calls whose daemon's side runs.</summary>
+    /// <summary>The tasks that run the daemon's side of each accepted call.</summary>
     public List<Task> Serving { get; } = [];
 
-    /// <summary>The connections are lost.</summary>
+    /// <summary>Simulates the loss of all connections.</summary>
     public void BreakAll() => _calls.ForEach(static call => call.Break());
 
     /// <inheritdoc/>
@@ -29,12 +29,12 @@ internal sealed class MemoryInvoker(World world) : CallInvoker
         _calls.Add(call);
         if (Node is { } node) Serving.Add(call.ServeAsync("session of the client", node.Groups.Session));
         else call.Break();
-        // The client asks for sessions only: they are of these types.
+        // The casts are safe, because the client makes only group session calls.
         return new AsyncDuplexStreamingCall<TRequest, TResponse>(
             (IClientStreamWriter<TRequest>)(object)call, (IAsyncStreamReader<TResponse>)(object)new Encoded(call), Task.FromResult(Metadata.Empty), () => call.Status ?? Status.DefaultSuccess, static () => [], call.Vanish);
     }
 
-    /// <summary>The SDK takes responses as bytes.</summary>
+    /// <summary>Serializes each response, because the client library reads responses as raw bytes.</summary>
     private sealed class Encoded(IAsyncStreamReader<Proto.GroupResponse> responses) : IAsyncStreamReader<byte[]>
     {
         public byte[] Current => responses.Current.ToByteArray();
@@ -43,7 +43,7 @@ internal sealed class MemoryInvoker(World world) : CallInvoker
     }
 
     /// <inheritdoc/>
-    public override TResponse BlockingUnaryCall<TRequest, TResponse>(Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) => throw new NotSupportedException("calls of the SDK do not block");
+    public override TResponse BlockingUnaryCall<TRequest, TResponse>(Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) => throw new NotSupportedException("the client library makes no blocking calls");
 
     /// <inheritdoc/>
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) => throw new NotSupportedException(method.FullName);

@@ -8,7 +8,7 @@ using Proto = Membership.V1;
 
 namespace Membership.Exploration.Hosts.Daemons;
 
-/// <summary>The lanes of one daemon of a world.</summary>
+/// <summary>Offers in-memory fast-path connections to the clients of one daemon.</summary>
 internal sealed class MemoryLanes(MemoryPorts ports) : IFastPathProvider
 {
     private const int RequestBytesMax = 1 << 20;
@@ -23,7 +23,7 @@ internal sealed class MemoryLanes(MemoryPorts ports) : IFastPathProvider
         return _offers[ticket] = new FastPathOffer(ticket, RequestBytesMax, () => _offers.Remove(ticket));
     }
 
-    /// <summary>A client shows its ticket; null: it is of no use any more.</summary>
+    /// <summary>Exchanges a client's ticket for its fast-path connection. Returns null if the ticket is no longer valid.</summary>
     public MemoryLane? Take(ByteString ticket)
     {
         var lane = new MemoryLane(ports);
@@ -31,7 +31,7 @@ internal sealed class MemoryLanes(MemoryPorts ports) : IFastPathProvider
     }
 }
 
-/// <summary>Both ends of a lane, with little room for responses: the daemon's writes then end in the middle.</summary>
+/// <summary>Both ends of an in-memory fast-path connection. The response buffer is small, to force partial writes in the daemon.</summary>
 internal sealed class MemoryLane(MemoryPorts ports) : IClientConnection
 {
     private const int Room = 120;
@@ -42,10 +42,10 @@ internal sealed class MemoryLane(MemoryPorts ports) : IClientConnection
     private bool _isGone;
     private bool _isClosed;
 
-    /// <summary>The daemon finds something when it reads.</summary>
+    /// <summary>Whether a read by the daemon would return data or the end of the stream.</summary>
     public bool IsReadable => _requests.Count > 0 || _isGone;
 
-    /// <summary>The client asks for something.</summary>
+    /// <summary>Writes a request from the client.</summary>
     public void Write(Proto.GroupRequest request)
     {
         var length = new byte[4];
@@ -54,7 +54,7 @@ internal sealed class MemoryLane(MemoryPorts ports) : IClientConnection
         _requests.AddRange(request.ToByteArray());
     }
 
-    /// <summary>The client's next response; null at the end.</summary>
+    /// <summary>Reads the next response for the client. Returns null at the end of the stream.</summary>
     public async Task<Proto.GroupResponse?> ReadAsync()
     {
         List<byte> response = [];
@@ -74,7 +74,7 @@ internal sealed class MemoryLane(MemoryPorts ports) : IClientConnection
         return Proto.GroupResponse.Parser.ParseFrom([.. response.Take(end).Skip(4)]);
     }
 
-    /// <summary>The client is gone.</summary>
+    /// <summary>Simulates a crash of the client's process.</summary>
     public void Vanish()
     {
         _isGone = true;
@@ -113,7 +113,7 @@ internal sealed class MemoryLane(MemoryPorts ports) : IClientConnection
 
     private int Send(ReadOnlySpan<byte> bytes)
     {
-        if (_isGone || _isClosed) throw new IOException("the client is gone");
+        if (_isGone || _isClosed) throw new IOException("the client has disconnected");
         var count = Math.Min(Room - _responses.Count, bytes.Length);
         if (count <= 0) return 0;
         _responses.AddRange(bytes[..count]);

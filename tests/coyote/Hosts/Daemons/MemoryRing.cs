@@ -6,24 +6,24 @@ using Membership.Links;
 
 namespace Membership.Exploration.Hosts.Daemons;
 
-/// <summary>The network between ring threads of one world: what is sent is there at once.</summary>
+/// <summary>The in-memory network between the ring threads of one <see cref="World"/>. Datagrams arrive without delay.</summary>
 internal sealed class MemoryRing(World world)
 {
     private readonly Dictionary<int, MemoryPorts> _ports = [];
 
-    /// <summary>The world.</summary>
+    /// <summary>The world that schedules the ring threads on this network.</summary>
     public World World => world;
 
-    /// <summary>Ports of a node.</summary>
+    /// <summary>Creates the transport for the node at the given position in the node table.</summary>
     public MemoryPorts Open(int position) => _ports[position] = new MemoryPorts(this, position);
 
-    /// <summary>Carries a datagram.</summary>
+    /// <summary>Delivers a datagram to the target node, if that node's transport is open.</summary>
     public void Carry(int from, int to, LinkId link, ReadOnlySpan<byte> datagram)
     {
         if (_ports.TryGetValue(to, out var ports)) ports.Arrived(from, link, datagram.ToArray());
     }
 
-    /// <summary>A node's process is gone.</summary>
+    /// <summary>Removes a node whose process has exited, and closes the other nodes' tripwires (crash detection connections) to it.</summary>
     public void Close(MemoryPorts ports)
     {
         if (_ports.TryGetValue(ports.Position, out var open) && open == ports) _ports.Remove(ports.Position);
@@ -31,7 +31,7 @@ internal sealed class MemoryRing(World world)
     }
 }
 
-/// <summary>What one ring thread waits on and sends through.</summary>
+/// <summary>The in-memory transport on which one ring thread waits, receives and sends.</summary>
 internal sealed class MemoryPorts : IRingTransport
 {
     private readonly MemoryRing _ring;
@@ -44,10 +44,10 @@ internal sealed class MemoryPorts : IRingTransport
 
     public MemoryPorts(MemoryRing ring, int position) => (_ring, Position) = (ring, position);
 
-    /// <summary>Of the node.</summary>
+    /// <summary>The node's zero-based position in the node table.</summary>
     public int Position { get; }
 
-    /// <summary>The thread that uses them.</summary>
+    /// <summary>The ring thread that uses this transport.</summary>
     public Fiber? Thread { get; set; }
 
     /// <inheritdoc/>
@@ -67,7 +67,7 @@ internal sealed class MemoryPorts : IRingTransport
     /// <inheritdoc/>
     public bool Wait(int wakeDescriptor, long? nanoseconds)
     {
-        var thread = Thread ?? throw new InvalidOperationException(string.Create(CultureInfo.InvariantCulture, $"node at {Position} has no thread"));
+        var thread = Thread ?? throw new InvalidOperationException(string.Create(CultureInfo.InvariantCulture, $"the node at position {Position} has no ring thread"));
         var until = nanoseconds is { } limit ? _ring.World.Time.GetTimestamp() + limit : long.MaxValue;
         thread.Wait(() => _waiting.Count > 0 || _closed.Count > 0 || _awaited.Exists(static awaited => awaited.Lane.IsReadable) || _ring.World.Time.GetTimestamp() >= until || IsReadable(wakeDescriptor), () => until);
         return IsReadable(wakeDescriptor);
@@ -81,14 +81,14 @@ internal sealed class MemoryPorts : IRingTransport
         foreach (var (_, client) in readable) client.OnReadable();
     }
 
-    /// <summary>Has the ring thread call a client once its lane can be read from.</summary>
+    /// <summary>Registers a client that the ring thread calls once its fast-path connection is readable.</summary>
     public void Await(MemoryLane lane, IRingClient client) => _awaited.Add((lane, client));
 
     /// <inheritdoc/>
     public void Pause(TimeSpan time)
     {
         var until = _ring.World.Time.GetTimestamp() + (long)time.TotalNanoseconds;
-        Thread!.Wait(() => _ring.World.Time.GetTimestamp() >= until, () => until);   // the thread that calls
+        Thread!.Wait(() => _ring.World.Time.GetTimestamp() >= until, () => until);   // not null, because that thread is the caller
     }
 
     /// <inheritdoc/>
@@ -115,7 +115,7 @@ internal sealed class MemoryPorts : IRingTransport
         return closed;
     }
 
-    /// <summary>The key under which it sealed last, by the clear header of what it sent.</summary>
+    /// <summary>The id of the key that encrypted the last sent datagram, taken from the datagram's unencrypted header.</summary>
     public byte LastKeyId { get; private set; }
 
     /// <inheritdoc/>
@@ -141,7 +141,7 @@ internal sealed class MemoryPorts : IRingTransport
     }
 
     /// <inheritdoc/>
-    public void Reconfigure(Instant now, NodeTable nodes, IReadOnlyList<RingPeer> peers) => throw new NotSupportedException("the nodes of a world are those of its start");
+    public void Reconfigure(Instant now, NodeTable nodes, IReadOnlyList<RingPeer> peers) => throw new NotSupportedException("the in-memory network does not support changing the set of nodes");
 
     /// <inheritdoc/>
     public void OnTick(Instant now, IDatagramHandler handler)
@@ -157,10 +157,10 @@ internal sealed class MemoryPorts : IRingTransport
         _wake.Dispose();
     }
 
-    /// <summary>A datagram came.</summary>
+    /// <summary>Queues a received datagram for the ring thread.</summary>
     public void Arrived(int from, LinkId link, byte[] datagram) => _waiting.Enqueue((from, link, datagram));
 
-    /// <summary>The tripwire to a node closed.</summary>
+    /// <summary>Records that the tripwire (crash detection connection) to the node at the given position has closed.</summary>
     public void Closed(int position) => _closed = _closed.With(position);
 
     private bool IsReadable(int wake)

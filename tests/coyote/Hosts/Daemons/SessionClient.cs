@@ -7,10 +7,10 @@ using Proto = Membership.V1;
 
 namespace Membership.Exploration.Hosts.Daemons;
 
-/// <summary>A client that speaks the protocol of sessions word by word, and holds its daemon to what that promises.</summary>
+/// <summary>A test client that uses the group session protocol directly and checks that the daemon keeps the protocol's guarantees.</summary>
 /// <remarks>
-/// Checked of every session: events come in the order of their positions; of a membership nothing comes before its join or after its leave; a message is given
-/// once; receipts come in the order of sending and not beyond what was sent; never more event bytes are under way than the window, but for the event that fills it.
+/// The client checks these invariants in every session. Events arrive in position order. A membership has no events before its join or after its leave. Each message is delivered at most
+/// once. Receipts arrive in send order and never outnumber the sent messages. The event bytes in flight never exceed the flow control window, except for the one event that fills it.
 /// </remarks>
 internal sealed class SessionClient
 {
@@ -43,49 +43,49 @@ internal sealed class SessionClient
         world.Shows(() => (uint)Receipts.Count | ((ulong)(uint)Events.Count << 16) | ((ulong)(uint)Sent << 32) | ((ulong)(uint)Members << 48) | (Ended is null ? 0 : 1UL << 56) | (IsCut ? 1UL << 57 : 0));
     }
 
-    /// <summary>The daemon's side of the call.</summary>
+    /// <summary>The task that runs the daemon's side of the call.</summary>
     public Task Serving { get; }
 
-    /// <summary>The client's side; ends with the stream.</summary>
+    /// <summary>The task that reads the responses on the client's side. It completes when the stream ends.</summary>
     public Task Reading { get; }
 
-    /// <summary>Bytes.</summary>
+    /// <summary>The size of the flow control window in bytes.</summary>
     public uint Window { get; }
 
-    /// <summary>Does it give credit for what it reads?</summary>
+    /// <summary>Whether the client automatically grants flow control credit for the events that it reads.</summary>
     public bool GivesCredit { get; set; } = true;
 
-    /// <summary>Does it read at all?</summary>
+    /// <summary>Whether the client is still reading responses.</summary>
     public bool IsReading { get; private set; } = true;
 
-    /// <summary>It was told that the session is open.</summary>
+    /// <summary>Whether the daemon has confirmed that the session is open.</summary>
     public bool IsOpen { get; private set; }
 
-    /// <summary>Its stream has ended.</summary>
+    /// <summary>The final status of the stream, or null while the stream is open.</summary>
     public Status? Ended { get; private set; }
 
-    /// <summary>It was cut off.</summary>
+    /// <summary>Whether the daemon has disconnected this session with a <c>Cut</c> event.</summary>
     public bool IsCut { get; private set; }
 
-    /// <summary>Messages handed to the daemon.</summary>
+    /// <summary>The number of messages that the client has submitted to the daemon.</summary>
     public int Sent { get; private set; }
 
-    /// <summary>Receipts that came.</summary>
+    /// <summary>The receipts that the client has received for its messages.</summary>
     public List<Proto.Receipt> Receipts { get; } = [];
 
-    /// <summary>Requests that were refused.</summary>
+    /// <summary>The daemon's rejections of this client's requests.</summary>
     public List<Proto.GroupRefused> Refusals { get; } = [];
 
-    /// <summary>Every event with a place in the order.</summary>
+    /// <summary>All received events that have a log position.</summary>
     public List<Proto.GroupEvent> Events { get; } = [];
 
-    /// <summary>Messages that came, by the counter of their daemon.</summary>
+    /// <summary>The received group messages, in delivery order.</summary>
     public IEnumerable<Proto.GroupMessage> Messages => Events.Where(happened => happened.Message is not null).Select(happened => happened.Message);
 
-    /// <summary>Members of its group as it was told last; 0 before that.</summary>
+    /// <summary>The number of group members in the latest membership event, or 0 before the first such event.</summary>
     public int Members => Events.LastOrDefault(happened => happened.Membership is not null)?.Membership.Members.Count ?? 0;
 
-    /// <summary>Opens a session.</summary>
+    /// <summary>Opens a session on a node and returns its client.</summary>
     public static SessionClient Open(World world, HostedNode node, string name, uint window = uint.MaxValue, int buffer = 4, bool usesLane = false)
     {
         var client = new SessionClient(node, world, name, window, buffer, usesLane);
@@ -93,20 +93,20 @@ internal sealed class SessionClient
         return client;
     }
 
-    /// <summary>Is this session a member of the group of a handle, as far as it was told?</summary>
+    /// <summary>Returns whether the events received so far show this session as a member of the group with the given handle.</summary>
     public bool IsIn(uint handle = 1) => _memberships.TryGetValue(handle, out var membership) && membership is { HasJoined: true, HasLeft: false };
 
-    /// <summary>Joins.</summary>
+    /// <summary>Requests to join a group.</summary>
     public void Join(string group, uint handle = 1)
     {
         _memberships[handle] = new Membership();
         Ask(new Proto.GroupRequest { Join = new Proto.JoinGroup { Handle = handle, Group = group } });
     }
 
-    /// <summary>Leaves.</summary>
+    /// <summary>Requests to leave the group with the given handle.</summary>
     public void Leave(uint handle = 1) => Ask(new Proto.GroupRequest { Leave = new Proto.LeaveGroup { Handle = handle } });
 
-    /// <summary>Sends messages in one request.</summary>
+    /// <summary>Sends the given number of messages in one request.</summary>
     public void Send(int messages, int bytes = 8, uint handle = 1)
     {
         var send = new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = handle } };
@@ -116,7 +116,7 @@ internal sealed class SessionClient
         Ask(send);
     }
 
-    /// <summary>Sends one message that says its number.</summary>
+    /// <summary>Sends one message whose payload is the given number.</summary>
     public void SendNumbered(byte number, uint handle = 1)
     {
         if (_call.Status is not null) return;
@@ -124,32 +124,32 @@ internal sealed class SessionClient
         Ask(new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = handle, Payloads = { ByteString.CopyFrom(number) } } });
     }
 
-    /// <summary>Sends a message and waits for it: what was ordered before has come then.</summary>
+    /// <summary>Sends a message and waits for its delivery. Afterwards, the client has received everything that was ordered before that message.</summary>
     public async Task CatchUpAsync()
     {
         Send(1);
-        var ownUpToThis = Sent;   // those sent before it come before it, delivered or failed
+        var ownUpToThis = Sent;   // all earlier messages are delivered or fail before this one
         await UntilAsync(() => _own + _failed >= ownUpToThis);
     }
 
-    /// <summary>Gives credit.</summary>
+    /// <summary>Grants the daemon flow control credit for the given number of bytes.</summary>
     public void Credit(long bytes)
     {
         _underWay -= bytes;
         Ask(new Proto.GroupRequest { Credit = new Proto.Credit { Bytes = (ulong)bytes } });
     }
 
-    /// <summary>Reads nothing any more.</summary>
+    /// <summary>Stops reading responses, to simulate a stalled client.</summary>
     public void StopReading() => IsReading = false;
 
-    /// <summary>Says that no request follows.</summary>
+    /// <summary>Signals to the daemon that no more requests follow.</summary>
     public void Complete()
     {
         if (_usesLane) Ask(new Proto.GroupRequest());
         else _ = _requests.CompleteAsync();
     }
 
-    /// <summary>Is gone, as a process that died.</summary>
+    /// <summary>Simulates a crash of the client's process.</summary>
     public void Vanish()
     {
         _call.Vanish();
@@ -157,14 +157,14 @@ internal sealed class SessionClient
         _progress.Raise();
     }
 
-    /// <summary>Waits until something holds of what it was told; a stream that ends before fails the iteration.</summary>
+    /// <summary>Waits until a condition on the received events holds. The iteration fails if the stream ends first.</summary>
     public async Task UntilAsync(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string what = "")
     {
         await UntilOrEndAsync(condition);
-        _world.Check(condition(), $"the stream of {_name} ended with {Ended} before this held: {what}");
+        _world.Check(condition(), $"the stream of {_name} ended with {Ended} before this condition held: {what}");
     }
 
-    /// <summary>Waits until something holds of what it was told, or the stream has ended, as it may.</summary>
+    /// <summary>Waits until a condition on the received events holds or the stream ends. The end of the stream is not a failure.</summary>
     public async Task UntilOrEndAsync(Func<bool> condition)
     {
         while (true)
@@ -180,7 +180,7 @@ internal sealed class SessionClient
         if (_call.Status is not null) return;
         if (!_usesLane) _ = _requests.WriteAsync(request);
         else if (_lane is { } lane) lane.Write(request);
-        else _early.Add(request);   // until it knows its lane
+        else _early.Add(request);   // queued until the fast-path connection is established
     }
 
     private async Task ReadAsync()
@@ -205,7 +205,7 @@ internal sealed class SessionClient
         catch (RpcException ended)
         {
             Ended = ended.Status;
-            _world.Check(ended.StatusCode is not (StatusCode.Unknown or StatusCode.Internal), $"a session ends with a reason, not with {ended.Status}");
+            _world.Check(ended.StatusCode is not (StatusCode.Unknown or StatusCode.Internal), $"a session must end with a specific status, but ended with {ended.Status}");
         }
         finally
         {
@@ -226,23 +226,23 @@ internal sealed class SessionClient
         return await _responses.MoveNext(CancellationToken.None) ? _responses.Current : null;
     }
 
-    // As the daemon hands it over: what it believes to be allowed.
+    // Checks flow control when the daemon writes a response, because that shows what the daemon believes it may send.
     private void OnWritten(Proto.GroupResponse response)
     {
         foreach (var happened in response.Events)
         {
             if (happened.Position == 0) continue;
-            _world.Check(_underWay < Window, $"no event goes under way while the window of {Window} bytes is full");
+            _world.Check(_underWay < Window, $"the daemon must not send an event while the flow control window of {Window} bytes is full");
             _underWay += happened.CalculateSize();
         }
     }
 
     private void OnEvent(Proto.GroupEvent happened)
     {
-        _world.Check(!IsCut, "nothing follows a cut");
+        _world.Check(!IsCut, "no event may follow a Cut event, which disconnects the session");
         if (happened.Position > 0)
         {
-            _world.Check(happened.Position > _position, "events come in the order of their positions");
+            _world.Check(happened.Position > _position, "events must arrive in position order");
             _position = happened.Position;
             Events.Add(happened);
         }
@@ -270,7 +270,7 @@ internal sealed class SessionClient
                 OnMessage(happened.Message);
                 break;
             default:
-                _world.Check(false, $"a session was told {happened.EventCase}");
+                _world.Check(false, $"a session received an unexpected event: {happened.EventCase}");
                 break;
         }
     }
@@ -285,10 +285,10 @@ internal sealed class SessionClient
     {
         Receipts.Add(receipt);
         if (receipt.Failure.Length > 0) _failed++;
-        _world.Check(Receipts.Count <= Sent, "there are no more receipts than messages");
-        _world.Check(receipt.Failure.Length > 0 || receipt.Seq > 0, "a receipt names a place in the order or says why there is none");
+        _world.Check(Receipts.Count <= Sent, "a session must not receive more receipts than it sent messages");
+        _world.Check(receipt.Failure.Length > 0 || receipt.Seq > 0, "a receipt must contain a log position or a failure reason");
         if (receipt.Counter == 0) return;
-        _world.Check(receipt.Counter > _counter, "receipts come in the order of sending");
+        _world.Check(receipt.Counter > _counter, "receipts must arrive in send order");
         _counter = receipt.Counter;
     }
 
@@ -296,12 +296,12 @@ internal sealed class SessionClient
     {
         if (!_memberships.TryGetValue(change.Handle, out var membership))
         {
-            _world.Check(false, "events come for handles of this session only");
+            _world.Check(false, "a membership event must refer to a handle of this session");
             return;
         }
 
-        _world.Check(!membership.HasLeft, "nothing follows the leave of a membership");
-        if (!membership.HasJoined) _world.Check(change.Joined.Any(IsSelf), "the first event of a membership is its own join");
+        _world.Check(!membership.HasLeft, "no membership event may follow the session's own leave");
+        if (!membership.HasJoined) _world.Check(change.Joined.Any(IsSelf), "the first event of a membership must be the session's own join");
         membership.HasJoined = true;
         if (change.Left.Any(IsSelf)) membership.HasLeft = true;
     }
@@ -311,10 +311,10 @@ internal sealed class SessionClient
     private void OnMessage(Proto.GroupMessage message)
     {
         var isIn = IsIn(message.Handle);
-        _world.Check(isIn, "a message comes between the join and the leave of its membership");
+        _world.Check(isIn, "a message must arrive between the session's join and its leave");
         var place = (message.Seq, message.Index, message.ViewNumber);
-        _world.Check(_places.Add(place), "a message is given once");
-        _world.Check(message.Payload.Span.IndexOfAnyExcept(message.Payload.Span[0]) < 0, "a payload comes as it was sent");
+        _world.Check(_places.Add(place), "a message must not be delivered twice");
+        _world.Check(message.Payload.Span.IndexOfAnyExcept(message.Payload.Span[0]) < 0, "a payload must arrive unchanged");
         if (IsSelf(message.Sender)) _own++;
     }
 

@@ -3,8 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Membership.Exploration.Hosts.Steering;
 
-/// <summary>A thread of the product, run a stretch at a time: from where it waits to where it waits next.</summary>
-/// <remarks>It has a thread of the machine for itself, because it blocks where it likes; but only one of a world runs at a time.</remarks>
+/// <summary>A cooperatively scheduled thread of the code under test. Each step runs it from one wait to the next.</summary>
+/// <remarks>A fiber has its own OS thread, because its code may block anywhere. Only one fiber of a <see cref="World"/> runs at a time.</remarks>
 internal sealed class Fiber
 {
     private readonly World _world;
@@ -22,43 +22,43 @@ internal sealed class Fiber
         _worker.Begin(Start);
     }
 
-    /// <summary>For messages.</summary>
+    /// <summary>The fiber's name in failure messages.</summary>
     public string Name { get; }
 
-    /// <summary>Where its steps happen.</summary>
+    /// <summary>The location that the explorer sees for this fiber's steps.</summary>
     public int Place { get; }
 
-    /// <summary>The number of its next step, once that was offered.</summary>
+    /// <summary>The event id of the fiber's next step, or null until that step has been offered to the explorer.</summary>
     public int? Event { get; set; }
 
-    /// <summary>Completes when it has returned.</summary>
+    /// <summary>A task that completes when the fiber's body has returned.</summary>
     public Task Ended => _ended.Task;
 
-    /// <summary>It has returned.</summary>
+    /// <summary>Whether the fiber's body has returned.</summary>
     public bool HasEnded { get; private set; }
 
-    /// <summary>What it threw.</summary>
+    /// <summary>The exception that the fiber's body threw, or null.</summary>
     public Exception? Failure { get; private set; }
 
-    /// <summary>It can go on.</summary>
+    /// <summary>Whether the fiber is ready to run.</summary>
     public bool IsEnabled => !HasEnded && _isEnabled();
 
-    /// <summary>It waits for nothing: others may overtake it, that is all.</summary>
+    /// <summary>Whether the fiber is stopped at a preemption point, where it waits for nothing but other fibers may run first.</summary>
     public bool IsPaused { get; private set; }
 
-    /// <summary>When it can go on at the latest, nanoseconds.</summary>
+    /// <summary>The virtual time in nanoseconds at which the fiber's wait times out.</summary>
     public long NextDue => HasEnded ? long.MaxValue : _nextDue();
 
-    /// <summary>The calling thread is this one.</summary>
+    /// <summary>Whether the calling thread is this fiber's thread.</summary>
     public bool IsCurrent => _worker.IsCurrent;
 
-    /// <summary>Runs it up to where it waits next. By the world.</summary>
+    /// <summary>Runs the fiber until its next wait. Called by the <see cref="World"/>.</summary>
     public void Resume()
     {
         if (!HasEnded) _worker.Resume();
     }
 
-    /// <summary>On its own thread: others may go on.</summary>
+    /// <summary>Yields at a preemption point, so that other fibers may run. Called on the fiber's own thread.</summary>
     public void Pause()
     {
         IsPaused = true;
@@ -66,12 +66,12 @@ internal sealed class Fiber
         IsPaused = false;
     }
 
-    /// <summary>On its own thread: waits for a task.</summary>
+    /// <summary>Blocks the fiber until a task completes. Called on the fiber's own thread.</summary>
     public void Await(Task task) => Wait(() => task.IsCompleted, static () => long.MaxValue);
 
-    /// <summary>On its own thread: waits.</summary>
-    /// <param name="isEnabled">It can go on.</param>
-    /// <param name="nextDue">When it can at the latest, nanoseconds.</param>
+    /// <summary>Blocks the fiber until the explorer schedules it again. Called on the fiber's own thread.</summary>
+    /// <param name="isEnabled">Returns whether the fiber is ready to continue.</param>
+    /// <param name="nextDue">Returns the virtual time in nanoseconds at which the wait times out.</param>
     public void Wait(Func<bool> isEnabled, Func<long> nextDue)
     {
         if (_isAbandoned) throw new FiberAbandonedException();
@@ -81,7 +81,7 @@ internal sealed class Fiber
         if (_isAbandoned) throw new FiberAbandonedException();
     }
 
-    /// <summary>The iteration is over: it ends where it waits.</summary>
+    /// <summary>Terminates the fiber by throwing from its current wait, for example at the end of the iteration.</summary>
     public void Abandon()
     {
         if (_isAbandoned) return;
@@ -99,7 +99,7 @@ internal sealed class Fiber
         }
         catch (FiberAbandonedException)
         {
-            // As asked for.
+            // Expected: Abandon terminated the fiber.
         }
         catch (Exception failure)
         {
@@ -110,8 +110,8 @@ internal sealed class Fiber
         _ended.TrySetResult();
     }
 
-    /// <summary>A thread that runs one fiber after the other.</summary>
-    [SuppressMessage("Design", "CA1001", Justification = "Lives as long as the process.")]
+    /// <summary>A pooled OS thread that runs one fiber at a time.</summary>
+    [SuppressMessage("Design", "CA1001", Justification = "The instance lives until the process exits.")]
     private sealed class Worker
     {
         private static readonly ConcurrentBag<Worker> Idle = [];
@@ -152,12 +152,12 @@ internal sealed class Fiber
             while (true)
             {
                 _resumed.Wait();
-                _job!();   // set before it is resumed
+                _job!();   // Begin sets the job before the first Resume
                 _yielded.Release();
             }
         }
     }
 }
 
-/// <summary>Ends a thread of an iteration that is over.</summary>
+/// <summary>Unwinds the stack of a fiber that has been abandoned, for example because its iteration has ended.</summary>
 internal sealed class FiberAbandonedException : Exception;

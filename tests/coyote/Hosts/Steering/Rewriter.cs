@@ -4,18 +4,18 @@ using Mono.Cecil.Rocks;
 
 namespace Membership.Exploration.Hosts.Steering;
 
-/// <summary>Leads every call that would go to the thread pool, a clock or a timer of the machine to <see cref="Seams"/> instead.</summary>
+/// <summary>Rewrites an assembly's IL so that calls that would use the thread pool, the system clock or a system timer go to <see cref="Seams"/> instead.</summary>
 /// <remarks>
-/// Awaits need no change: they resume through the synchronization context of whoever awaited. What leaves it are <c>ConfigureAwait(false)</c>, tasks that
-/// complete others through the pool (<c>WaitAsync</c>, <c>WhenAny</c>, <c>WhenAll</c>, <c>CancelAsync</c>, <c>ContinueWith</c> on the default scheduler) and <c>Task.Run</c>.
-/// Before each volatile or interlocked access and each use of a channel stands a point at which another thread may go first (<see cref="Seams.Point"/>), but not where a lock is held.
+/// Plain awaits need no rewriting, because they resume through the awaiting code's synchronization context. The calls that escape that context are <c>ConfigureAwait(false)</c>, <c>Task.Run</c>, and tasks that
+/// complete other tasks through the thread pool (<c>WaitAsync</c>, <c>WhenAny</c>, <c>WhenAll</c>, <c>CancelAsync</c>, <c>ContinueWith</c> on the default scheduler).
+/// The rewriter also inserts a preemption point (<see cref="Seams.Point"/>) before each volatile or interlocked access and each channel operation, except in methods that take a lock.
 /// </remarks>
 internal sealed class Rewriter
 {
     private const string TaskType = "System.Threading.Tasks.Task";
     private const string SourceType = "System.Threading.CancellationTokenSource";
 
-    // Of these, calls are replaced by the method of Seams with that name and the same parameters, an object first where they had one.
+    // A call to one of these methods is replaced by the method of Seams with the same name and parameters. An instance method's receiver becomes the first parameter.
     private static readonly HashSet<string> Replaced =
     [
         $"{TaskType}.WaitAsync", $"{TaskType}.WhenAny", $"{TaskType}.WhenAll", $"{TaskType}.Run", $"{TaskType}`1.WaitAsync", $"{SourceType}.CancelAsync",
@@ -39,7 +39,7 @@ internal sealed class Rewriter
         _point = module.ImportReference(_seams.Methods.Single(method => method.Name == nameof(Seams.Point)));
     }
 
-    /// <summary>The assembly as it is to be loaded, with its symbols where there are any.</summary>
+    /// <summary>Returns the rewritten assembly, and its debug symbols if it has any.</summary>
     public static (Stream Code, Stream? Symbols) Rewrite(string file)
     {
         var folder = new DefaultAssemblyResolver();
@@ -52,11 +52,11 @@ internal sealed class Rewriter
         var rewriter = new Rewriter(module, own ?? module);
         foreach (var type in module.GetAllTypes())
         {
-            if (isOwn && type.FullName.StartsWith(typeof(Seams).Namespace!, StringComparison.Ordinal)) continue;   // it has a namespace
+            if (isOwn && type.FullName.StartsWith(typeof(Seams).Namespace!, StringComparison.Ordinal)) continue;   // Seams is declared in a namespace
             foreach (var method in type.Methods.Where(method => method.HasBody)) rewriter.Rewrite(method.Body);
         }
 
-        if (rewriter._missing.Count > 0) throw new NotSupportedException($"{file} calls what leads to the thread pool or to a clock: add to Seams {string.Join("; ", rewriter._missing)}");
+        if (rewriter._missing.Count > 0) throw new NotSupportedException($"{file} calls thread pool or clock methods that have no replacement. Add these to Seams: {string.Join("; ", rewriter._missing)}");
         var (code, symbols) = (new MemoryStream(), hasSymbols ? new MemoryStream() : null);
         var writing = new WriterParameters { WriteSymbols = hasSymbols, SymbolStream = symbols, SymbolWriterProvider = hasSymbols ? new PortablePdbWriterProvider() : null };
         module.Write(code, writing);
@@ -86,7 +86,7 @@ internal sealed class Rewriter
     private static bool IsAccess(string declaring, string method) =>
         Accesses.Contains(declaring) || (ChannelUses.Contains(method) && declaring.StartsWith("System.Threading.Channels.Channel", StringComparison.Ordinal));
 
-    // The argument on the stack becomes true, or gains the flag of that meaning; jumps to the call still lead to what comes first.
+    // Makes ConfigureAwait keep the context: replaces a bool argument with true, or adds the ContinueOnCapturedContext flag. The original instruction is modified in place, so that branches to it reach the inserted code.
     private static void KeepContext(ILProcessor steps, Instruction instruction, MethodReference called)
     {
         var call = Instruction.Create(instruction.OpCode, called);
@@ -104,7 +104,7 @@ internal sealed class Rewriter
 
     private void PutPointBefore(ILProcessor steps, Instruction instruction)
     {
-        // A prefix (constrained, tail) belongs to its call.
+        // A prefix (constrained, tail) must directly precede its call, so no preemption point can be inserted here.
         if (instruction.Previous?.OpCode.OpCodeType == OpCodeType.Prefix) return;
         var call = Instruction.Create(instruction.OpCode, (MethodReference)instruction.Operand);
         (instruction.OpCode, instruction.Operand) = (OpCodes.Call, _point);
@@ -141,7 +141,7 @@ internal sealed class Rewriter
         return called.DeclaringType is GenericInstanceType type ? [.. type.GenericArguments] : [];
     }
 
-    // Enough of a type to tell the overloads of one name apart.
+    // Returns a simplified type name that is precise enough to distinguish overloads.
     private static string Shape(TypeReference type) => type switch
     {
         ArrayType array => $"{Shape(array.ElementType)}[]",

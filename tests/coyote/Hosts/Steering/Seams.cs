@@ -1,78 +1,78 @@
 namespace Membership.Exploration.Hosts.Steering;
 
-/// <summary>What the steered copy of the product calls in place of the framework where that would go to the thread pool, to a clock or to the system.</summary>
+/// <summary>Deterministic replacements for calls to the thread pool, clocks and the operating system. The rewritten assemblies call these methods, which are matched by name and parameters.</summary>
 public static class Seams
 {
     [ThreadStatic]
     private static World? _world;
 
-    /// <summary>The world this thread works in, if it does.</summary>
+    /// <summary>The world in which the current thread runs, or null if it runs outside any world.</summary>
     internal static World? WorldOrNone => _world;
 
-    /// <summary>The world this thread works in.</summary>
+    /// <summary>The world in which the current thread runs. The getter throws if there is none.</summary>
     internal static World World
     {
-        get => _world ?? throw new InvalidOperationException("steered code runs outside a world");
+        get => _world ?? throw new InvalidOperationException("rewritten code is running on a thread that has no World");
         set => _world = value;
     }
 
-    /// <summary>Of the world.</summary>
+    /// <summary>Replaces <c>TaskScheduler.Default</c> with the world's scheduler.</summary>
     public static TaskScheduler get_Default() => World.Scheduler;
 
-    /// <summary>Of the world.</summary>
+    /// <summary>Replaces <c>TimeProvider.System</c> with the world's virtual time.</summary>
     public static TimeProvider get_System() => World.Time;
 
-    /// <summary>Of the world, nanoseconds.</summary>
+    /// <summary>Replaces <c>Stopwatch.GetTimestamp</c> with the world's virtual time in nanoseconds.</summary>
     public static long GetTimestamp() => World.Time.GetTimestamp();
 
-    /// <summary>Of the world.</summary>
+    /// <summary>Replaces <c>Stopwatch.GetElapsedTime</c> with the elapsed virtual time.</summary>
     public static TimeSpan GetElapsedTime(long since) => World.Time.GetElapsedTime(since);
 
-    /// <summary>The priority of the process is left alone.</summary>
+    /// <summary>Replaces <c>Libc.TrySetNice</c>. Reports success without changing the process priority.</summary>
     public static bool TrySetNice(int nice) => true;
 
-    /// <summary>Virtual timers are exact.</summary>
+    /// <summary>Replaces <c>Libc.UseExactTimers</c>. Does nothing, because virtual timers are already exact.</summary>
     public static void UseExactTimers()
     {
     }
 
-    /// <summary>Another thread may go first here.</summary>
+    /// <summary>Marks a preemption point, at which the explorer may run another thread first.</summary>
     public static void Point() => _world?.Point();
 
-    /// <summary>Runs as an actor.</summary>
+    /// <summary>Replaces <c>Task.Run</c>. Runs the asynchronous function as an actor that the explorer schedules.</summary>
     public static Task Run(Func<Task?> start) => World.Spawn("run", async () => await (start() ?? Task.CompletedTask));
 
-    /// <summary>Runs as an actor.</summary>
+    /// <summary>Replaces <c>Task.Run</c>. Runs the action as an actor that the explorer schedules.</summary>
     public static Task Run(Action act) => World.Spawn("run", () =>
     {
         act();
         return Task.CompletedTask;
     });
 
-    /// <summary>Runs as an actor.</summary>
+    /// <summary>Replaces <c>Task.Run</c>. Runs the function in a step that the explorer schedules.</summary>
     public static Task<T> Run<T>(Func<T> get, CancellationToken cancellationToken) => Task.Factory.StartNew(get, cancellationToken, TaskCreationOptions.None, World.Scheduler);
 
-    /// <summary>Runs as an actor.</summary>
+    /// <summary>Replaces <c>ThreadPool.UnsafeQueueUserWorkItem</c>. Runs the work item as an actor that the explorer schedules.</summary>
     public static bool UnsafeQueueUserWorkItem<T>(Action<T> act, T state, bool preferLocal)
     {
         _ = Run(() => act(state));
         return true;
     }
 
-    /// <summary>Callbacks run in a step of their own.</summary>
+    /// <summary>Replaces <c>CancellationTokenSource.CancelAsync</c>. Runs the cancellation callbacks in a separate step.</summary>
     public static Task CancelAsync(CancellationTokenSource source) => World.Spawn("cancel", () =>
     {
         source.Cancel();
         return Task.CompletedTask;
     });
 
-    /// <summary>Resumes through the world.</summary>
+    /// <summary>Replaces <c>Task.WaitAsync</c>, so that the explorer schedules the continuation.</summary>
     public static Task WaitAsync(Task task, CancellationToken cancellationToken) => WaitAsync(task, Timeout.InfiniteTimeSpan, World.Time, cancellationToken);
 
-    /// <summary>Resumes through the world.</summary>
+    /// <summary>Replaces <c>Task.WaitAsync</c>, so that the explorer schedules the continuation.</summary>
     public static Task WaitAsync(Task task, TimeSpan timeout, TimeProvider time) => WaitAsync(task, timeout, time, CancellationToken.None);
 
-    /// <summary>Resumes through the world.</summary>
+    /// <summary>Replaces <c>Task.WaitAsync</c>, so that the explorer schedules the continuation.</summary>
     public static Task WaitAsync(Task task, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
     {
         if (task.IsCompleted) return task;
@@ -86,16 +86,16 @@ public static class Seams
         }
     }
 
-    /// <summary>Resumes through the world.</summary>
+    /// <summary>Replaces <c>Task.WaitAsync</c>, so that the explorer schedules the continuation.</summary>
     public static Task<T> WaitAsync<T>(Task<T> task, CancellationToken cancellationToken) => WaitAsync(task, Timeout.InfiniteTimeSpan, World.Time, cancellationToken);
 
-    /// <summary>Resumes through the world.</summary>
+    /// <summary>Replaces <c>Task.WaitAsync</c>, so that the explorer schedules the continuation.</summary>
     public static Task<T> WaitAsync<T>(Task<T> task, TimeSpan timeout, TimeProvider time) => WaitAsync(task, timeout, time, CancellationToken.None);
 
-    /// <summary>Resumes through the world.</summary>
+    /// <summary>Replaces <c>Task.WaitAsync</c>, so that the explorer schedules the continuation.</summary>
     public static Task<T> WaitAsync<T>(Task<T> task, TimeSpan timeout, CancellationToken cancellationToken) => WaitAsync(task, timeout, World.Time, cancellationToken);
 
-    /// <summary>Resumes through the world.</summary>
+    /// <summary>Replaces <c>Task.WaitAsync</c>, so that the explorer schedules the continuation.</summary>
     public static async Task<T> WaitAsync<T>(Task<T> task, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
     {
         if (task.IsCompleted) return await task;
@@ -108,13 +108,13 @@ public static class Seams
         return await task;
     }
 
-    /// <summary>Resumes through the world.</summary>
+    /// <summary>Replaces <c>Task.WhenAny</c>, so that the explorer schedules the continuation.</summary>
     public static Task<Task> WhenAny(Task first, Task second) => WhenAny([first, second]);
 
-    /// <summary>Resumes through the world.</summary>
+    /// <summary>Replaces <c>Task.WhenAny</c>, so that the explorer schedules the continuation.</summary>
     public static Task<Task> WhenAny(ReadOnlySpan<Task> tasks) => WhenAny(tasks.ToArray());
 
-    /// <summary>Resumes through the world.</summary>
+    /// <summary>Replaces <c>Task.WhenAny</c>, so that the explorer schedules the continuation.</summary>
     public static async Task<Task> WhenAny(Task[] tasks)
     {
         var ended = Array.Find(tasks, static task => task.IsCompleted);
@@ -122,16 +122,16 @@ public static class Seams
         var first = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         foreach (var task in tasks) Forward(task, first);
         await first.Task;
-        return Array.Find(tasks, static task => task.IsCompleted)!;   // one of them completed it
+        return Array.Find(tasks, static task => task.IsCompleted)!;   // not null, because the wait ends only after one of the tasks has completed
     }
 
-    /// <summary>Resumes through the world.</summary>
+    /// <summary>Replaces <c>Task.WhenAll</c>, so that the explorer schedules the continuation.</summary>
     public static Task WhenAll(IEnumerable<Task> tasks) => WhenAll(tasks.ToArray());
 
-    /// <summary>Resumes through the world.</summary>
+    /// <summary>Replaces <c>Task.WhenAll</c>, so that the explorer schedules the continuation.</summary>
     public static Task WhenAll(ReadOnlySpan<Task> tasks) => WhenAll(tasks.ToArray());
 
-    /// <summary>Resumes through the world.</summary>
+    /// <summary>Replaces <c>Task.WhenAll</c>, so that the explorer schedules the continuation.</summary>
     public static async Task WhenAll(Task[] tasks)
     {
         foreach (var task in tasks)
@@ -141,13 +141,13 @@ public static class Seams
             await ended.Task;
         }
 
-        await Task.WhenAll(tasks);   // all have ended: it gives their failures together and waits for nobody
+        await Task.WhenAll(tasks);   // all tasks have completed, so this only aggregates their exceptions
     }
 
-    /// <summary>Resumes through the world.</summary>
+    /// <summary>Replaces <c>Task.WhenAny</c>, so that the explorer schedules the continuation.</summary>
     public static async Task<Task<T>> WhenAny<T>(Task<T> first, Task<T> second) => (Task<T>)await WhenAny([first, second]);
 
-    /// <summary>Resumes through the world.</summary>
+    /// <summary>Replaces <c>Task.WhenAll</c>, so that the explorer schedules the continuation.</summary>
     public static async Task<T[]> WhenAll<T>(IEnumerable<Task<T>> tasks)
     {
         Task<T>[] all = [.. tasks];
@@ -163,7 +163,7 @@ public static class Seams
         }
         catch (Exception)
         {
-            // Whoever waits looks at the task itself.
+            // The waiting code observes the exception on the original task.
         }
 
         to.TrySetResult();

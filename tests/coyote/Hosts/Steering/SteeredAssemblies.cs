@@ -4,10 +4,10 @@ using Membership.Explorer;
 
 namespace Membership.Exploration.Hosts.Steering;
 
-/// <summary>A second copy of the product's hosts and of these suites, in which every way to the thread pool leads to <see cref="Seams"/>.</summary>
+/// <summary>Loads a second copy of the daemon, the client library and these suites, in which all uses of the thread pool are redirected to <see cref="Seams"/>.</summary>
 /// <remarks>
-/// The assemblies are changed as they are loaded, in memory: what is explored is the compiled product, whatever build it came from, and nothing in
-/// the product knows about it. The explorer and the cores stay those of the process.
+/// The assemblies are rewritten in memory while they load. The explorer therefore tests the compiled product from any build, and the product needs no test hooks.
+/// The explorer and the deterministic cores are not rewritten; they are shared with the rest of the process.
 /// </remarks>
 internal sealed class SteeredAssemblies : AssemblyLoadContext
 {
@@ -22,9 +22,9 @@ internal sealed class SteeredAssemblies : AssemblyLoadContext
     {
     }
 
-    /// <summary>A suite as the steered copy has it.</summary>
-    /// <param name="type">The class that holds it.</param>
-    /// <param name="method">Takes the exploration.</param>
+    /// <summary>Returns a test that runs a suite's method in the rewritten copy of this assembly.</summary>
+    /// <param name="type">The class that declares the method.</param>
+    /// <param name="method">The name of a static method that takes an <see cref="IExploration"/>.</param>
     public static Action<IExploration> Suite(Type type, string method)
     {
         Action<IExploration>? suite = null;
@@ -45,7 +45,7 @@ internal sealed class SteeredAssemblies : AssemblyLoadContext
 
     private Action<IExploration> Find(Type type, string method)
     {
-        var steered = LoadFromAssemblyName(new AssemblyName(Names[^1])).GetType(type.FullName!, throwOnError: true)!;   // a class of this assembly has a name
+        var steered = LoadFromAssemblyName(new AssemblyName(Names[^1])).GetType(type.FullName!, throwOnError: true)!;   // FullName is never null for a suite class
         var found = steered.GetMethod(method, BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic) ?? throw new MissingMethodException(type.FullName, method);
         return found.CreateDelegate<Action<IExploration>>();
     }

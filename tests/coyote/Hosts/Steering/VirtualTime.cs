@@ -1,18 +1,18 @@
 namespace Membership.Exploration.Hosts.Steering;
 
-/// <summary>Time that stands still until it is moved; its timers fire when they are picked.</summary>
+/// <summary>A virtual clock that advances only on request. A timer that is due fires when the explorer schedules it.</summary>
 internal sealed class VirtualTime : TimeProvider
 {
     private readonly List<VirtualTimer> _timers = [];
-    private long _nanoseconds = 1_000_000_000;   // not zero: zero means "never" to some
+    private long _nanoseconds = 1_000_000_000;   // starts above zero, because some code treats zero as "never"
 
-    /// <summary>Since the beginning.</summary>
+    /// <summary>The current virtual time, which starts at one second.</summary>
     public TimeSpan Now => TimeSpan.FromTicks(_nanoseconds / 100);
 
-    /// <summary>Timers whose time has come, in the order of their times.</summary>
+    /// <summary>The timers that are due, ordered by their due times.</summary>
     public IEnumerable<VirtualTimer> Due => _timers.Where(timer => timer.DueAt <= _nanoseconds).OrderBy(timer => timer.DueAt).ToArray();
 
-    /// <summary>The earliest time of a timer that has not come; <see cref="long.MaxValue"/>: none.</summary>
+    /// <summary>The earliest future due time of any timer in nanoseconds, or <see cref="long.MaxValue"/> if there is none.</summary>
     public long NextDue
     {
         get
@@ -44,24 +44,24 @@ internal sealed class VirtualTime : TimeProvider
         return timer;
     }
 
-    /// <summary>Lets time pass.</summary>
+    /// <summary>Advances the clock to the given time. The clock never moves backwards.</summary>
     public void MoveTo(long nanoseconds) => _nanoseconds = Math.Max(_nanoseconds, nanoseconds);
 
-    /// <summary>Waits.</summary>
+    /// <summary>Returns a task that completes after the given amount of virtual time.</summary>
     public Task Delay(TimeSpan time, CancellationToken cancellationToken = default) => Task.Delay(time, this, cancellationToken);
 
-    /// <summary>One timer.</summary>
+    /// <summary>A timer that runs on the virtual clock.</summary>
     internal sealed class VirtualTimer(VirtualTime time, TimerCallback callback, object? state) : ITimer
     {
         private long _period;
 
-        /// <summary>When it fires.</summary>
+        /// <summary>The virtual time in nanoseconds at which the timer is due.</summary>
         public long DueAt { get; private set; } = long.MaxValue;
 
-        /// <summary>The number of its next firing, once that was offered.</summary>
+        /// <summary>The event id of the timer's next firing, or null until that firing has been offered to the explorer.</summary>
         public int? Event { get; set; }
 
-        /// <summary>Fires.</summary>
+        /// <summary>Invokes the timer's callback, and reschedules the timer if it is periodic.</summary>
         public void Fire()
         {
             Event = null;

@@ -5,14 +5,14 @@ using Membership.Explorer;
 
 namespace Membership.Exploration.Hosts.Steering;
 
-/// <summary>One iteration of a suite: everything that could go on, in steps of which the exploration picks the next; and time, which moves only when it picks that.</summary>
+/// <summary>The deterministic runtime for one iteration of a suite. It offers all runnable work to the explorer as steps, and advances virtual time only as a step of its own.</summary>
 /// <remarks>
-/// A step is one continuation of asynchronous code, one stretch of a thread (see <see cref="Fiber"/>), or one timer. Only one runs at a time, so that an iteration is a
-/// function of the picks. What is forgotten shows: when nothing can go on any more and somebody still waits, the iteration has failed.
+/// A step is one continuation of asynchronous code, one run of a thread up to its next wait (see <see cref="Fiber"/>), or one timer callback. Only one step runs at a time, so an iteration
+/// depends only on the explorer's choices. Lost wake-ups are detected: if no step can run while a task is still waiting, the iteration fails.
 /// </remarks>
 internal sealed class World
 {
-    /// <summary>An iteration that takes more steps than this does not come to an end.</summary>
+    /// <summary>The number of steps after which an iteration fails as non-terminating.</summary>
     public const int StepsMax = 50_000;
 
     private const int TimePlace = 0;
@@ -46,28 +46,28 @@ internal sealed class World
         Scheduler = new WorldScheduler(this);
     }
 
-    /// <summary>The only time there is.</summary>
+    /// <summary>The virtual clock, which is the only source of time in the iteration.</summary>
     public VirtualTime Time { get; }
 
-    /// <summary>Runs tasks as actors.</summary>
+    /// <summary>The task scheduler that runs each task as a step.</summary>
     public TaskScheduler Scheduler { get; }
 
-    /// <summary>Steps so far.</summary>
+    /// <summary>The number of steps executed so far.</summary>
     public int Steps => _steps;
 
-    /// <summary>How many times a timer may fire, and time pass for it, although something else could go on. Otherwise time moves when nothing else does.</summary>
+    /// <summary>The remaining number of times that the clock may advance to the next timer while other work is runnable. Otherwise the clock advances only when nothing else can run.</summary>
     public int EarlyTimers { get; set; }
 
-    /// <summary>How many times a thread may be overtaken before an access to what it shares; otherwise it goes on to where it waits.</summary>
+    /// <summary>The remaining number of times that a thread may be preempted before it accesses shared state. Otherwise a thread runs until its next wait.</summary>
     public int Preemptions { get; set; }
 
-    /// <summary>Every actor has a thread of its own, so that it can be overtaken within a step too. Not for code that holds locks.</summary>
+    /// <summary>Whether each actor gets its own thread, so that it can also be preempted within a continuation. Not suitable for code that holds locks.</summary>
     public bool HasThreads { get; init; }
 
-    /// <summary>Runs a whole iteration: a main task, and what it starts, to their end.</summary>
+    /// <summary>Runs one iteration in a new world, until the main task and all tasks that it starts have completed.</summary>
     public static void Run(IExploration exploration, Func<World, Task> main) => Run(new World(exploration), main);
 
-    /// <summary>Runs a whole iteration in a world made for it.</summary>
+    /// <summary>Runs one iteration in a world that the caller has created and configured.</summary>
     public static void Run(World world, Func<World, Task> main)
     {
         var (context, exploration) = (SynchronizationContext.Current, world._exploration);
@@ -87,13 +87,13 @@ internal sealed class World
         }
     }
 
-    /// <summary>Folds a part of the state that matters into what is told after each step, together with what can go on: for coverage, not for proof. Without any part nothing is told.</summary>
+    /// <summary>Registers a value for the state hash that is reported at each step. The hash also includes the runnable work. It guides coverage but is too coarse for a proof. If no value is registered, no state is reported.</summary>
     public void Shows(Func<ulong> part) => _parts.Add(part);
 
-    /// <summary>Draws a number below <paramref name="exclusiveMax"/>.</summary>
+    /// <summary>Lets the explorer choose a non-negative integer less than <paramref name="exclusiveMax"/>.</summary>
     public int Draw(int exclusiveMax) => exclusiveMax > 1 ? Ask(() => _exploration.NextInteger(exclusiveMax)) : 0;
 
-    /// <summary>Draws one of two.</summary>
+    /// <summary>Lets the explorer choose a boolean value.</summary>
     public bool DrawBoolean() => Ask(_exploration.NextBoolean);
 
     /// <summary>Ends the iteration as failed unless the condition holds.</summary>
@@ -104,7 +104,7 @@ internal sealed class World
         throw new CheckFailedException(message);
     }
 
-    /// <summary>Starts an actor. Its failure is the iteration's, whoever awaits it; only the main one may not be cancelled.</summary>
+    /// <summary>Starts an actor. If the actor throws, the iteration fails, whether or not the actor is awaited. Cancellation is a failure only for the main actor.</summary>
     public Task Spawn(string name, Func<Task> body)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -132,7 +132,7 @@ internal sealed class World
         }
     }
 
-    /// <summary>Starts a thread.</summary>
+    /// <summary>Starts a thread whose steps the explorer schedules.</summary>
     public Fiber StartThread(string name, Action body)
     {
         var fiber = new Fiber(this, name, NewPlace(name), body);
@@ -142,7 +142,7 @@ internal sealed class World
 
     private PumpContext StartPump(string name, int place)
     {
-        Fiber fiber = null!;   // set below, before it runs
+        Fiber fiber = null!;   // assigned below, before the fiber runs
         var context = new PumpContext();
         fiber = new Fiber(this, name, place, () =>
         {
@@ -159,37 +159,37 @@ internal sealed class World
         return context;
     }
 
-    /// <summary>Goes on without asking the exploration, always with what has waited longest, until the condition holds: for what is not the suite's subject.</summary>
+    /// <summary>Runs the oldest runnable work, without consulting the explorer, until the condition holds. Use this for phases that the suite does not test, such as startup.</summary>
     public async Task SettleAsync(Func<bool> until, string what)
     {
         _isExploring = false;
         var limit = Time.Now + SettleMax;
         while (!until())
         {
-            Check(Time.Now < limit, $"not settled: {what}");
+            Check(Time.Now < limit, $"timed out waiting for: {what}");
             await Time.Delay(TimeSpan.FromMilliseconds(1));
         }
 
         _isExploring = true;
     }
 
-    /// <summary>Longest virtual time that settling may take.</summary>
+    /// <summary>The maximum virtual time that <see cref="SettleAsync"/> waits for its condition.</summary>
     private static readonly TimeSpan SettleMax = TimeSpan.FromSeconds(60);
 
-    /// <summary>A thread is about to touch what others do.</summary>
+    /// <summary>Marks a preemption point: the current thread is about to access shared state, and another thread may run first.</summary>
     public void Point()
     {
         if (Preemptions > 0 && _running is { } fiber && fiber.IsCurrent) fiber.Pause();
     }
 
-    /// <summary>Lets a continuation run in a step of its own.</summary>
+    /// <summary>Queues a continuation to run as a separate step.</summary>
     public void Queue(int place, SendOrPostCallback callback, object? state, SynchronizationContext? context)
     {
-        if (!ReferenceEquals(Seams.WorldOrNone, this)) _failure ??= $"{_places[place]} went on outside the world: something slipped to the thread pool";
+        if (!ReferenceEquals(Seams.WorldOrNone, this)) _failure ??= $"{_places[place]} continued outside the explorer's control: some work escaped to the thread pool";
         _ready.Add(new Work(++_lastEvent, place, callback, state, context));
     }
 
-    // The exploration may end the iteration where it is asked; the code that asks has handlers of its own, so that it is thrown on where the step began.
+    // The explorer may end the iteration by throwing from a choice. The calling code may catch that exception, so it is saved here and rethrown after the step.
     private T Ask<T>(Func<T> draw)
     {
         try
@@ -217,9 +217,9 @@ internal sealed class World
         while (!isDone())
         {
             Collect();
-            if (_events.Count == 0) Fail($"hangs: nothing can go on, and these still wait: {Waiting()}");
+            if (_events.Count == 0) Fail($"deadlock: no step can run, but these are still waiting: {Waiting()}");
             if (_parts.Count > 0 && _isExploring) _exploration.Observe(Fingerprint());
-            if (++_steps > StepsMax) Fail($"does not come to an end: {Waiting()} after {StepsMax} steps");
+            if (++_steps > StepsMax) Fail($"the iteration does not terminate; still running after {StepsMax} steps: {Waiting()}");
             var next = _events.Count == 1 || !_isExploring ? 0 : _exploration.PickNext(CollectionsMarshal.AsSpan(_events), CollectionsMarshal.AsSpan(_eventPlaces));
             _acts[next]();
             _interruption?.Throw();
@@ -234,14 +234,14 @@ internal sealed class World
         return hash;
     }
 
-    // In no order: who has waited longer than another makes no other state.
+    // Collects the runnable steps. Their hash ignores order, so states that differ only in which step has waited longest are equal.
     private void Collect()
     {
         _able = 0;
         _events.Clear();
         _eventPlaces.Clear();
         _acts.Clear();
-        if (_last is { IsEnabled: true } last) Add(Kind.Thread, last.Event ??= ++_lastEvent, last.Place, () => Run(last));   // going on is the first choice, all others overtake it
+        if (_last is { IsEnabled: true } last) Add(Kind.Thread, last.Event ??= ++_lastEvent, last.Place, () => Run(last));   // the first option continues the last thread; any other option preempts it
         if (_last is { IsPaused: true } && Preemptions == 0) return;
         foreach (var fiber in _fibers)
         {
@@ -308,7 +308,7 @@ internal sealed class World
         foreach (var (name, task) in _tasks)
         {
             if (task.Exception is { } failure) Fail($"{name} failed: {failure.InnerException}");
-            if (name is Main && task.IsCanceled) Fail($"{name} was cancelled: what it was to check was not checked");
+            if (name is Main && task.IsCanceled) Fail($"{name} was cancelled before it completed its checks");
         }
     }
 
@@ -317,7 +317,7 @@ internal sealed class World
     private void Fail(string message)
     {
         _exploration.Assert(false, string.Create(CultureInfo.InvariantCulture, $"{message} (step {_steps}, {Time.Now.TotalMilliseconds} ms)"));
-        throw new CheckFailedException(message);   // not reached where the exploration ends the iteration
+        throw new CheckFailedException(message);   // unreachable if the failed assertion ends the iteration
     }
 
     private static ulong Mixed(ulong value)
@@ -326,7 +326,7 @@ internal sealed class World
         return (value ^ (value >> 29)) + 1;
     }
 
-    /// <summary>What goes on with a step.</summary>
+    /// <summary>The kind of work that a step runs.</summary>
     private enum Kind
     {
         Continuation,
@@ -342,29 +342,29 @@ internal sealed class World
         public override int GetHashCode() => Event;
     }
 
-    /// <summary>Where the code of one actor goes on.</summary>
+    /// <summary>The synchronization context of an actor without its own thread. Each continuation becomes a step.</summary>
     private sealed class ActorContext(World world, int place) : SynchronizationContext
     {
         public override void Post(SendOrPostCallback d, object? state) => world.Queue(place, d, state, this);
 
-        public override void Send(SendOrPostCallback d, object? state) => throw new NotSupportedException("nobody waits for another actor within a step");
+        public override void Send(SendOrPostCallback d, object? state) => throw new NotSupportedException("an actor must not wait synchronously for another actor within a step");
 
         public override SynchronizationContext CreateCopy() => this;
     }
 
-    /// <summary>Where the code of one actor goes on that has a thread.</summary>
+    /// <summary>The synchronization context of an actor with its own thread. Continuations are queued for that thread.</summary>
     private sealed class PumpContext : SynchronizationContext
     {
         public Queue<(SendOrPostCallback Callback, object? State)> Waiting { get; } = new();
 
         public override void Post(SendOrPostCallback d, object? state) => Waiting.Enqueue((d, state));
 
-        public override void Send(SendOrPostCallback d, object? state) => throw new NotSupportedException("nobody waits for another actor within a step");
+        public override void Send(SendOrPostCallback d, object? state) => throw new NotSupportedException("an actor must not wait synchronously for another actor within a step");
 
         public override SynchronizationContext CreateCopy() => this;
     }
 
-    /// <summary>Runs each task in a step of its own.</summary>
+    /// <summary>A task scheduler that runs each task as a separate step.</summary>
     private sealed class WorldScheduler(World world) : TaskScheduler
     {
         private readonly ActorContext _context = new(world, TimePlace);
@@ -377,5 +377,5 @@ internal sealed class World
     }
 }
 
-/// <summary>A check of a suite failed; the iteration is over.</summary>
+/// <summary>Thrown when a suite's check fails, which ends the iteration.</summary>
 internal sealed class CheckFailedException(string message) : Exception(message);

@@ -3,23 +3,23 @@ using Membership.Explorer;
 
 namespace Membership.Exploration.Hosts.Suites;
 
-/// <summary>Iterations that end without a word of what went wrong unless the world looks at each of its actors.</summary>
+/// <summary>Canary suites whose deliberate bugs go unnoticed unless the <see cref="World"/> checks the outcome of every actor.</summary>
 internal static class Canaries
 {
-    /// <summary>The suite itself is cancelled before it has checked anything.</summary>
+    /// <summary>Cancels the main actor before it has checked anything.</summary>
     public static void Cancelled(IExploration exploration) => World.Run(exploration, static async _ =>
     {
         await Task.Yield();
-        throw new TaskCanceledException("nobody asked for it");
+        throw new TaskCanceledException("deliberate, unrequested cancellation");
     });
 
-    /// <summary>An actor fails that nobody awaits.</summary>
+    /// <summary>Throws from an actor that is never awaited.</summary>
     public static void Unobserved(IExploration exploration) => World.Run(exploration, static async world =>
     {
         _ = world.Spawn("forgotten", static async () =>
         {
             await Task.Yield();
-            throw new InvalidOperationException("nobody awaits it");
+            throw new InvalidOperationException("deliberate exception in an actor that is never awaited");
         });
         await Task.Yield();
     });

@@ -6,15 +6,15 @@ using Membership.V1;
 
 namespace Membership.Exploration.Hosts.Suites;
 
-/// <summary>The SDK's sessions against a real daemon in memory: losses, reconnects, cancels and disposal in any order.</summary>
+/// <summary>Explores the client library's group sessions against a real in-memory daemon, with connection loss, reconnects, cancellation and disposal in any order.</summary>
 /// <remarks>
-/// Invariant: a send ends with a receipt or with a failure that says whether it may have been delivered; what was said not to have been sent is delivered
-/// to nobody, what has a receipt to everybody; updates of one membership come in one order, with an interruption where something may be missing.
-/// Liveness: disposal ends within its limits whatever the daemon does; no task hangs.
+/// Safety: a send ends with a receipt, or with a failure that states whether the message may have been delivered. A message reported as not sent is delivered
+/// to no member, and a message with a receipt is delivered to all members. The updates of a membership arrive in order, with an interruption wherever some may be missing.
+/// Liveness: disposal completes within its timeouts whatever the daemon does, and no task hangs.
 /// </remarks>
 internal static class Clients
 {
-    /// <summary>A client is disposed while its connection is lost, comes back, or never comes back.</summary>
+    /// <summary>Disposes a client while its connection is lost, and is then restored or stays down.</summary>
     public static void Dispose(IExploration exploration) => Run(exploration, async (world, invoker, client, node) =>
     {
         var group = await client.JoinAsync("g");
@@ -30,14 +30,14 @@ internal static class Clients
         var begun = world.Time.Now;
         var disposal = world.Spawn("dispose", () => world.DrawBoolean() ? group.DisposeAsync().AsTask() : client.DisposeAsync().AsTask());
         await disposal;
-        world.Check(world.Time.Now - begun < new MembershipClientOptions().CallTimeout, "disposal waits for no answer that cannot come");
+        world.Check(world.Time.Now - begun < new MembershipClientOptions().CallTimeout, "disposal must not wait for a response that cannot arrive");
         await loss;
         foreach (var send in sends) await send;
         await client.DisposeAsync();
-        world.Check(client.OutstandingGroupMessages == 0 && client.GroupBytesUnread == 0, "nothing is left of a client that is disposed");
+        world.Check(client.OutstandingGroupMessages == 0 && client.GroupBytesUnread == 0, "a disposed client must have no outstanding messages and no unread bytes");
     });
 
-    /// <summary>Sends are cancelled while the connection is lost and comes back; another member compares what it sees with what the sender was told.</summary>
+    /// <summary>Cancels a send while the connection is lost and restored. Another member compares the messages that it received with the outcomes that the sender got.</summary>
     public static void CancelSend(IExploration exploration) => Run(exploration, async (world, invoker, client, node) =>
     {
         var witness = SessionClient.Open(world, node, "witness");
@@ -62,7 +62,7 @@ internal static class Clients
         await client.DisposeAsync();
         foreach (var serving in invoker.Serving) await serving;
         await witness.CatchUpAsync();
-        world.Check(witness.Members == 1, "who is disposed is out of its groups");
+        world.Check(witness.Members == 1, "a disposed client must have left its groups");
         for (var number = 1; number <= 3; number++)
         {
             Compare(world, await sends[number - 1], witness.Messages.Count(message => message.Payload.Length == 1 && message.Payload[0] == number));
@@ -72,7 +72,7 @@ internal static class Clients
         await witness.Serving;
     });
 
-    /// <summary>A member reads while its connection is lost again and again.</summary>
+    /// <summary>Reads a group's updates while the client's connection is lost repeatedly.</summary>
     public static void Reconnect(IExploration exploration) => Run(exploration, async (world, invoker, client, node) =>
     {
         var other = SessionClient.Open(world, node, "other");
@@ -87,8 +87,8 @@ internal static class Clients
                 if (update is GroupUpdate.Interrupted) isSure = false;
                 if (update is not GroupUpdate.Message { Payload: var payload }) continue;
                 var number = payload.Span[0];
-                world.Check(numbers.Count == 0 || number > numbers[^1], "messages come once and in order");
-                world.Check(!isSure || number == (numbers.Count == 0 ? number : numbers[^1] + 1), "nothing is missing without an interruption");
+                world.Check(numbers.Count == 0 || number > numbers[^1], "messages must arrive once and in order");
+                world.Check(!isSure || number == (numbers.Count == 0 ? number : numbers[^1] + 1), "messages may be missing only after an Interrupted update");
                 numbers.Add(number);
                 isSure = true;
                 if (number >= 6) return;
@@ -117,12 +117,12 @@ internal static class Clients
         await client.DisposeAsync();
     });
 
-    /// <summary>The daemon leaves while its client sends; a member at the other node compares what it sees with what the sender was told.</summary>
+    /// <summary>Stops the daemon while its client is sending. A member on the other node compares the messages that it received with the outcomes that the sender got.</summary>
     public static void StopDaemon(IExploration exploration) => World.Run(exploration, async world =>
     {
         var ring = new MemoryRing(world);
         HostedNode[] nodes = [new(ring, 1, 2), new(ring, 2, 2)];
-        await world.SettleAsync(() => nodes[0].Members == 2 && nodes[1].Members == 2, "one view of both");
+        await world.SettleAsync(() => nodes[0].Members == 2 && nodes[1].Members == 2, "a view with both nodes");
         var witness = SessionClient.Open(world, nodes[1], "witness");
         witness.Join("g");
         var client = Create(world, new MemoryInvoker(world) { Node = nodes[0] }, TimeSpan.Zero);
@@ -151,9 +151,9 @@ internal static class Clients
 
     private static void Compare(World world, Told told, int seen)
     {
-        world.Check(seen <= 1, "a message is delivered once");
-        world.Check(told is not Told.Delivered || seen == 1, "what has a receipt was delivered");
-        world.Check(told is not Told.NotSent || seen == 0, "what was said not to have been delivered was delivered to nobody");
+        world.Check(seen <= 1, "a message must not be delivered twice");
+        world.Check(told is not Told.Delivered || seen == 1, "a message with a receipt must have been delivered");
+        world.Check(told is not Told.NotSent || seen == 0, "a message reported as not sent must not have been delivered");
     }
 
     private static async Task<Told> Outcome(ProcessGroup group, World world, byte number = 1, DeliveryLevel level = DeliveryLevel.Agreed, CancellationToken cancellationToken = default)
@@ -184,7 +184,7 @@ internal static class Clients
     {
         var ring = new MemoryRing(world);
         var node = new HostedNode(ring, 1, 1);
-        await world.SettleAsync(() => node.Members == 1, "a view of one");
+        await world.SettleAsync(() => node.Members == 1, "a view with the single node");
         var invoker = new MemoryInvoker(world) { Node = node };
         var client = Create(world, invoker, Timeout.InfiniteTimeSpan);
         await body(world, invoker, client, node);

@@ -4,11 +4,11 @@ using Membership.Explorer;
 
 namespace Membership.Exploration.Hosts.Suites;
 
-/// <summary>Sessions whose requests the ring thread reads and whose responses it may write, while clients and daemon go whenever they like.</summary>
-/// <remarks>Invariant and liveness: those of <see cref="Sessions"/>.</remarks>
+/// <summary>Explores fast-path sessions, whose requests the ring thread reads and whose responses it may write, while the client or the daemon stops at any time.</summary>
+/// <remarks>The safety and liveness properties are the same as in <see cref="Sessions"/>.</remarks>
 internal static class Lanes
 {
-    /// <summary>A session on a lane ends: because its client is done, is gone, or reads nothing and is gone; or because the daemon leaves.</summary>
+    /// <summary>Ends a fast-path session in one of four ways: the client completes it, the client crashes, the client stops reading and then crashes, or the daemon stops.</summary>
     public static void End(IExploration exploration) => Sessions.Run(exploration, 1, async (world, nodes) =>
     {
         var node = nodes[0];
@@ -21,7 +21,7 @@ internal static class Lanes
         var sending = world.Spawn("sending", async () =>
         {
             await Task.Yield();
-            ending.Send(1, bytes: 20_000);   // no small request
+            ending.Send(1, bytes: 20_000);   // too large to count as a small request
             ending.Send(1);
         });
         var (isDone, isLeaving) = (world.DrawBoolean(), world.DrawBoolean());
@@ -40,11 +40,11 @@ internal static class Lanes
         await sending;
         await ending.Serving;
         await ending.Reading;
-        if (isLeaving) world.Check(ending.Ended?.StatusCode is StatusCode.Unavailable, $"a session of a daemon that stops ends with UNAVAILABLE, not with {ending.Ended}");
-        else if (isDone) world.Check(ending.Ended?.StatusCode is StatusCode.OK && ending.Receipts.Count == ending.Sent, $"a session that is complete ends well, after {ending.Sent} receipts and not {ending.Receipts.Count}: {ending.Ended}");
+        if (isLeaving) world.Check(ending.Ended?.StatusCode is StatusCode.Unavailable, $"a session must end with UNAVAILABLE when its daemon stops, but ended with {ending.Ended}");
+        else if (isDone) world.Check(ending.Ended?.StatusCode is StatusCode.OK && ending.Receipts.Count == ending.Sent, $"a completed session must end with OK after {ending.Sent} receipts, but got {ending.Receipts.Count} receipts and ended with {ending.Ended}");
         if (isLeaving) return;
         await witness.CatchUpAsync();
-        world.Check(node.Groups.SessionCount == 1, "a session that has ended is not counted any more");
+        world.Check(node.Groups.SessionCount == 1, "a session that has ended must no longer be counted");
         witness.Complete();
         await witness.Serving;
         await node.StopAsync();

@@ -10,16 +10,16 @@ using Proto = Membership.V1;
 
 namespace Membership.Exploration.Hosts.Suites;
 
-/// <summary>Keys are rotated by reloads that overlap, while another node leaves or dies and comes back.</summary>
+/// <summary>Explores key rotation by overlapping configuration reloads, while another node leaves or crashes and then rejoins.</summary>
 /// <remarks>
-/// Invariant: what the daemon says it runs with is what it runs with; a reload that says it applied the keys did.
-/// Liveness: every reload ends; nodes whose keys overlap come together.
+/// Safety: the daemon uses the keys that it reports, and a reload that reports success has applied the keys.
+/// Liveness: every reload completes, and nodes that have a key in common form one view.
 /// </remarks>
 internal static class Reloads
 {
     private const string KeyFileName = "k";
 
-    /// <summary>Two reloads of one daemon overlap, the key file changes between them, and the other node leaves or dies the while.</summary>
+    /// <summary>Runs two overlapping reloads on one daemon, with a change of the key file between them, while the other node leaves or crashes.</summary>
     public static void DuringViewChange(IExploration exploration)
     {
         var folder = Directory.CreateTempSubdirectory("membership-exploration-");
@@ -38,7 +38,7 @@ internal static class Reloads
         var ring = new MemoryRing(world);
         IReadOnlyList<ClusterKey> keys = [new(1, true, Key(1))];
         HostedNode[] nodes = [new(ring, 1, 2, keys: keys), new(ring, 2, 2, keys: keys)];
-        await world.SettleAsync(() => nodes[0].Members == 2 && nodes[1].Members == 2, "one view of both");
+        await world.SettleAsync(() => nodes[0].Members == 2 && nodes[1].Members == 2, "a view with both nodes");
         var running = Write(folder, "1 active " + Secret(1));
         var reload = new ConfigurationReload(nodes[0].Host, running, "n1", keys, new CurrentConfiguration(running));
 
@@ -53,17 +53,17 @@ internal static class Reloads
         await first;
         await second;
         await leaving;
-        world.Check(told.Count == 2 && told.TrueForAll(result => result.Applied && result.Mistakes.Count == 0), "a reload of files that are right is applied");
+        world.Check(told.Count == 2 && told.TrueForAll(result => result.Applied && result.Mistakes.Count == 0), "a reload of valid files must be applied");
 
-        await world.Time.Delay(TimeSpan.FromSeconds(2));   // long enough for a hello under the keys in force
+        await world.Time.Delay(TimeSpan.FromSeconds(2));   // long enough for the node to send a hello with the active key
         var look = await reload.RunAsync(apply: false, CancellationToken.None);
-        world.Check(look.Mistakes.Count == 0, "the files are right");
+        world.Check(look.Mistakes.Count == 0, "the configuration and key files must be valid");
         var runs = await nodes[0].Host.QueryAsync(_ => (int)nodes[0].Ports.LastKeyId, CancellationToken.None);
         var isSaid = look.Differences.All(difference => difference.What != "keys");
-        world.Check(runs == reload.Keys.Single(key => key.Active).Id, $"a reload that says it applied the keys did: node 1 seals with key {runs}");
-        world.Check(isSaid == (runs == ActiveOf(File.ReadAllText(Path.Combine(folder, KeyFileName)))), "a daemon knows which keys it runs with");
+        world.Check(runs == reload.Keys.Single(key => key.Active).Id, $"a successful reload must activate the keys that it reports, but node 1 encrypts with key {runs}");
+        world.Check(isSaid == (runs == ActiveOf(File.ReadAllText(Path.Combine(folder, KeyFileName)))), "the daemon must report a key difference exactly when it does not use the key file's active key");
         var again = new HostedNode(ring, 2, 2, boot: 2, keys: [new ClusterKey(1, runs == 1, Key(1)), new ClusterKey(2, runs == 2, Key(2))]);
-        await world.SettleAsync(() => nodes[0].Members == 2 && again.Members == 2, "both are together again under the new keys");
+        await world.SettleAsync(() => nodes[0].Members == 2 && again.Members == 2, "a view with both nodes, using the new keys");
         await again.StopAsync();
         await nodes[0].StopAsync();
 
@@ -79,7 +79,7 @@ internal static class Reloads
         var file = Path.Combine(folder, "m.yaml");
         File.WriteAllText(file, $"cluster: web\nkey_file: {KeyFileName}\ntiming: lan\nnodes:\n  - {{ name: n1, id: 1, links: [\"127.0.0.1:5405\"] }}\n  - {{ name: n2, id: 2, links: [\"127.0.0.2:5405\"] }}\n");
         WriteKeys(folder, keys);
-        return ConfigurationReader.ReadFile(file, "n1").Configuration ?? throw new InvalidOperationException("the configuration of the suite is wrong");
+        return ConfigurationReader.ReadFile(file, "n1").Configuration ?? throw new InvalidOperationException("the suite's own configuration file is invalid");
     }
 
     private static void WriteKeys(string folder, string[] keys)

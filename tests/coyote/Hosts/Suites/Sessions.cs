@@ -6,14 +6,14 @@ using Proto = Membership.V1;
 
 namespace Membership.Exploration.Hosts.Suites;
 
-/// <summary>Sessions of one daemon whose ring thread, sessions, disk and clients go on in any order.</summary>
+/// <summary>Explores the group sessions of one daemon, with its ring thread, sessions, disk and clients interleaved in any order.</summary>
 /// <remarks>
-/// Invariant: what <see cref="SessionClient"/> checks of each session; members of one group at one daemon see the same messages in the same order.
-/// Liveness: every message that was taken has a receipt, a refusal or the end of its stream; no task hangs; nothing is delivered after the end.
+/// Safety: the invariants that <see cref="SessionClient"/> checks hold in each session, and members of a group on one daemon see the same messages in the same order.
+/// Liveness: every accepted message gets a receipt or a rejection, or its stream ends. No task hangs, and nothing is delivered after a stream has ended.
 /// </remarks>
 internal static class Sessions
 {
-    /// <summary>Sessions join and send on one node of two while the other one leaves or dies.</summary>
+    /// <summary>Joins a group and sends on one of two nodes, while the other node leaves or crashes.</summary>
     public static void Subscribe(IExploration exploration) => Run(exploration, 2, async (world, nodes) =>
     {
         var node = nodes[0];
@@ -29,7 +29,7 @@ internal static class Sessions
             late.Leave();
             late.Complete();
             await late.Reading;
-            world.Check(late.Ended?.StatusCode is StatusCode.OK, "a session that is complete ends well");
+            world.Check(late.Ended?.StatusCode is StatusCode.OK, "a session that the client completes must end with OK");
         });
         var change = world.Spawn("view change", async () =>
         {
@@ -42,13 +42,13 @@ internal static class Sessions
         await second;
         first.Send(1);
         await first.UntilAsync(() => first.Receipts.Count == first.Sent);
-        world.Check(first.Ended is null, "a view change ends no session");
+        world.Check(first.Ended is null, "a view change must not end a session");
         first.Complete();
         await first.Serving;
         await node.StopAsync();
     });
 
-    /// <summary>Two sessions join, send and leave, with a thread for each task: any may be overtaken wherever it touches what others do.</summary>
+    /// <summary>Runs two sessions that join, send and leave. Each task has its own thread and can be preempted at any access to shared state.</summary>
     public static void Threads(IExploration exploration) => Run(new World(exploration) { HasThreads = true }, 1, async (world, nodes) =>
     {
         var node = nodes[0];
@@ -63,7 +63,7 @@ internal static class Sessions
         await clients[1].UntilAsync(() => clients[1].Receipts.Count == clients[1].Sent && clients[1].Members == 1);
         foreach (var client in clients)
         {
-            world.Check(client.Ended is null, "no session ends by itself");
+            world.Check(client.Ended is null, "a session must not end before its client completes it");
             client.Complete();
             await client.Serving;
             await client.Reading;
@@ -72,7 +72,7 @@ internal static class Sessions
         await node.StopAsync();
     });
 
-    /// <summary>A client dies in the middle of sending; another one in the group sees its end.</summary>
+    /// <summary>Crashes a client while it is sending. Another member of the group must see it leave.</summary>
     public static void Cancel(IExploration exploration) => Run(exploration, 1, async (world, nodes) =>
     {
         var node = nodes[0];
@@ -94,10 +94,10 @@ internal static class Sessions
         await sending;
         await death;
         await dying.Serving;
-        await witness.CatchUpAsync();   // whatever the dead one did was ordered before this
+        await witness.CatchUpAsync();   // everything that the crashed client did is ordered before this message
         var hadJoined = witness.Events.Any(happened => happened.Membership is { Joined.Count: > 0 } change && change.Members.Count == 2);
         if (hadJoined) await witness.UntilAsync(() => witness.Events.LastOrDefault(happened => happened.Membership is not null)?.Membership is { Members.Count: 1, Reason: Proto.GroupReason.ProcessDown });
-        world.Check(node.Groups.SessionCount == 1, "a session whose client has died is not counted any more");
+        world.Check(node.Groups.SessionCount == 1, "the session of a crashed client must no longer be counted");
         witness.Send(1);
         await witness.UntilAsync(() => witness.Receipts.Count == witness.Sent);
         witness.Complete();
@@ -105,7 +105,7 @@ internal static class Sessions
         await node.StopAsync();
     });
 
-    /// <summary>A client that does not read is gone while the daemon writes to it.</summary>
+    /// <summary>Crashes a client that has stopped reading, while the daemon is writing to it.</summary>
     public static void Vanish(IExploration exploration) => Run(exploration, 1, async (world, nodes) =>
     {
         var node = nodes[0];
@@ -128,11 +128,11 @@ internal static class Sessions
         await silent.Reading;
         sender.Complete();
         await sender.Serving;
-        world.Check(node.Groups.SessionCount == 0, "no session is left behind");
+        world.Check(node.Groups.SessionCount == 0, "no session may remain after all clients have ended");
         await node.StopAsync();
     });
 
-    /// <summary>The daemon stops in the middle of joins, sends and leaves.</summary>
+    /// <summary>Stops the daemon while joins, sends and leaves are in progress.</summary>
     public static void Stop(IExploration exploration) => Run(exploration, 1, async (world, nodes) =>
     {
         var node = nodes[0];
@@ -158,16 +158,16 @@ internal static class Sessions
             await client.Serving;
             await client.Reading;
             var told = client.Ended?.StatusCode;
-            world.Check(told is StatusCode.Unavailable, $"a session of a daemon that stops ends with UNAVAILABLE, not with {client.Ended}");
+            world.Check(told is StatusCode.Unavailable, $"a session must end with UNAVAILABLE when its daemon stops, but ended with {client.Ended}");
         }
 
-        world.Check(node.Groups.SessionCount == 0, "no session outlives its daemon");
+        world.Check(node.Groups.SessionCount == 0, "no session may remain after the daemon has stopped");
         var late = SessionClient.Open(world, node, "late");
         await late.Reading;
-        world.Check(late.Ended?.StatusCode is StatusCode.Unavailable && !late.IsOpen, "nobody gets in any more");
+        world.Check(late.Ended?.StatusCode is StatusCode.Unavailable && !late.IsOpen, "a stopped daemon must reject new sessions");
     }, submitCapacity: 2);
 
-    /// <summary>The daemon stops while messages of more bytes than may wait for the ring thread are being taken.</summary>
+    /// <summary>Stops the daemon while it is accepting messages that exceed the byte limit of the ring thread's queue.</summary>
     public static void StopLarge(IExploration exploration) => Run(exploration, 1, async (world, nodes) =>
     {
         var node = nodes[0];
@@ -182,10 +182,10 @@ internal static class Sessions
         await stopping;
         await client.Serving;
         await client.Reading;
-        world.Check(client.Ended?.StatusCode is StatusCode.Unavailable, $"a session of a daemon that stops ends with UNAVAILABLE, not with {client.Ended}");
+        world.Check(client.Ended?.StatusCode is StatusCode.Unavailable, $"a session must end with UNAVAILABLE when its daemon stops, but ended with {client.Ended}");
     });
 
-    /// <summary>A client with a small window gives credit late and in parts.</summary>
+    /// <summary>Runs a client with a small flow control window that grants credit late and in parts.</summary>
     public static void Credit(IExploration exploration) => Run(exploration, 1, async (world, nodes) =>
     {
         const int Messages = 8;
@@ -217,7 +217,7 @@ internal static class Sessions
         await slow.UntilAsync(() => slow.IsIn());
         for (var i = 0; i < Messages; i++) sender.Send(1, bytes: 10);
         await crediting;
-        world.Check(slow.Messages.Count() == Messages, "with credit every message comes");
+        world.Check(slow.Messages.Count() == Messages, "every message must arrive once the client has granted enough credit");
         slow.Complete();
         sender.Complete();
         await slow.Serving;
@@ -225,30 +225,30 @@ internal static class Sessions
         await node.StopAsync();
     });
 
-    /// <summary>Runs something with so many daemons that know each other.</summary>
+    /// <summary>Starts the given number of daemons, waits until they form one view, and then runs the test body.</summary>
     internal static void Run(IExploration exploration, int nodes, Func<World, HostedNode[], Task> body, int submitCapacity = 4096) => Run(new World(exploration), nodes, body, submitCapacity);
 
     private static void Run(World made, int nodes, Func<World, HostedNode[], Task> body, int submitCapacity = 4096) => World.Run(made, async world =>
     {
         var ring = new MemoryRing(world);
         HostedNode[] hosted = [.. Enumerable.Range(1, nodes).Select(id => new HostedNode(ring, (ushort)id, nodes, submitCapacity: submitCapacity))];
-        await world.SettleAsync(() => Array.TrueForAll(hosted, node => node.Members == nodes && node.Verdicts.Current is { } verdict), "one view of all");
+        await world.SettleAsync(() => Array.TrueForAll(hosted, node => node.Members == nodes && node.Verdicts.Current is { } verdict), "a view with all nodes");
         await body(world, hosted);
         foreach (var node in hosted.Where(node => !node.Host.Completion.IsCompleted && !node.HasStopped)) await node.StopAsync();
     });
 
-    // From the first message that both were there for they see the same, up to the last one that both have said.
+    // Checks that both clients received the same messages in the same order, from their first common message to the end of the shorter list.
     private static async Task CheckAlikeAsync(World world, SessionClient one, SessionClient other)
     {
         await one.CatchUpAsync();
         await other.CatchUpAsync();
         var (left, right) = (Places(one), Places(other));
         var from = left.FindIndex(right.Contains);
-        world.Check(from >= 0, "members of one group have a message in common");
+        world.Check(from >= 0, "members of a group must have received at least one common message");
         left = left[from..];
         right = right[right.IndexOf(left[0])..];
         var both = Math.Min(left.Count, right.Count);
-        world.Check(left[..both].SequenceEqual(right[..both]), "members of one group see the same messages in the same order");
+        world.Check(left[..both].SequenceEqual(right[..both]), "members of a group must receive the same messages in the same order");
     }
 
     private static List<(ulong View, ulong Seq, uint Index)> Places(SessionClient client) => [.. client.Messages.Select(message => (message.ViewNumber, message.Seq, message.Index))];

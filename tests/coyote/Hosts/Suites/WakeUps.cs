@@ -12,23 +12,23 @@ using Membership.Totem;
 
 namespace Membership.Exploration.Hosts.Suites;
 
-/// <summary>The lock-free meetings of the ring thread with the others, small enough for every order of their accesses.</summary>
+/// <summary>Explores the lock-free handoffs between the ring thread and other threads. The models are small enough for an exhaustive search of their interleavings.</summary>
 /// <remarks>
-/// Invariant: whoever reads sees each record once and in order; who has entered a gate is waited for; nobody enters a closed one.
-/// Liveness: nobody sleeps through what was left for him: when all writers have ended, all readers end too.
+/// Safety: a reader sees each record once and in order. Closing a stream limiter waits for all open streams, and a closed limiter admits no stream.
+/// Liveness: no wake-up is lost, so all readers finish once all writers have finished.
 /// </remarks>
 internal static class WakeUps
 {
-    // Every order with so many overtakings; fewer where more threads meet.
+    // The search covers every interleaving with up to this many preemptions. Models with more contention use the lower bound.
     private const int Preemptions = 3;
     private const int PreemptionsOfMany = 2;
 
-    /// <summary>A signal is raised by two threads while a third arms it, looks, and waits.</summary>
+    /// <summary>Two threads raise a signal while a third thread arms it, checks its condition and waits.</summary>
     public static void Signal(IExploration exploration) => Run(exploration, world =>
     {
         var signal = new BatchSignal();
         var published = 0;
-        Fiber waiter = null!;   // set below, before it runs
+        Fiber waiter = null!;   // assigned below, before the thread runs
         void Publish()
         {
             Interlocked.Increment(ref published);
@@ -47,7 +47,7 @@ internal static class WakeUps
         return [waiter, world.StartThread("first", Publish), world.StartThread("second", Publish)];
     });
 
-    /// <summary>Three threads leave a request each; whoever finds nobody writing writes what there is.</summary>
+    /// <summary>Three threads queue one request each. A thread that finds no active writer writes all queued requests.</summary>
     public static void Writer(IExploration exploration) => Run(exploration, world =>
     {
         const int Senders = 3;
@@ -57,7 +57,7 @@ internal static class WakeUps
         {
             Interlocked.Increment(ref ready);
             if (calls.Signal()) Write();
-            if (Interlocked.Increment(ref gone) == Senders) world.Check(written == Senders, "nothing is left lying when nobody writes any more");
+            if (Interlocked.Increment(ref gone) == Senders) world.Check(written == Senders, "all requests must have been written when the last sender finishes");
         }
 
         void Write()
@@ -66,7 +66,7 @@ internal static class WakeUps
             do
             {
                 round = calls.BeginRound();
-                world.Check(Interlocked.Increment(ref writers) == 1, "one writes at a time");
+                world.Check(Interlocked.Increment(ref writers) == 1, "only one thread may write at a time");
                 written += Interlocked.Exchange(ref ready, 0);
                 Interlocked.Decrement(ref writers);
             }
@@ -76,16 +76,16 @@ internal static class WakeUps
         return [.. Enumerable.Range(1, Senders).Select(sender => world.StartThread($"sender {sender}", Send))];
     }, PreemptionsOfMany);
 
-    /// <summary>The ring thread adds records in batches while a session refreshes, reads and waits.</summary>
+    /// <summary>The ring thread appends records in batches, while a session refreshes its reader, reads and waits.</summary>
     public static void Reader(IExploration exploration) => Run(exploration, world =>
     {
-        const int Batches = 3;   // after the one that could be read twice, another
+        const int Batches = 3;   // one more batch must follow the batch that could be read twice
         var log = new GroupLog(256 * 1024);
         var hub = new GroupEventRouter(new NodeId(1), log);
         var reader = new GroupReader(log, new BatchSignal());
         hub.Watch(reader, "g");
         hub.Watch(new GroupReader(log, new BatchSignal()), "other");
-        Fiber session = null!;   // set below, before it runs
+        Fiber session = null!;   // assigned below, before the thread runs
         var writer = world.StartThread("ring", () =>
         {
             for (var batch = 1; batch <= Batches; batch++)
@@ -102,14 +102,14 @@ internal static class WakeUps
                 var armed = reader.Signal.Arm();
                 reader.Refresh();
                 var before = read;
-                while (reader.ReadNext(out var record, out _, out _) is ReadResult.Event) world.Check(record.Counter == ++read, "a reader sees each record once and in order");
+                while (reader.ReadNext(out var record, out _, out _) is ReadResult.Event) world.Check(record.Counter == ++read, "a reader must see each record once and in order");
                 if (read == before) session.Await(armed);
             }
         });
         return [writer, session];
     }, PreemptionsOfMany);
 
-    /// <summary>A watch is cut off somewhere and another one goes on after its position, while the ring thread adds records; it takes commands also within a batch.</summary>
+    /// <summary>A watch is disconnected and a new watch resumes from its position, while the ring thread appends records. The ring thread also handles commands in the middle of a batch.</summary>
     public static void Resume(IExploration exploration) => Run(exploration, world =>
     {
         const int Batches = 3;
@@ -120,21 +120,21 @@ internal static class WakeUps
         hub.Watch(other, "other");
         var (answered, cutAt) = (new BatchSignal(), 0L);
         GroupReader? resumed = null;
-        Fiber ring = null!, client = null!;   // set below, before they run
+        Fiber ring = null!, client = null!;   // assigned below, before the threads run
         var isKept = false;
         void Command()
         {
             var position = Volatile.Read(ref cutAt);
             if (position == 0 || resumed is not null) return;
-            if (!isKept)   // the cut; to resume is another command
+            if (!isKept)   // the first command disconnects the watch; the second resumes it
             {
-                world.Check(hub.Retain("g"), "a group that is watched can be kept");
+                world.Check(hub.Retain("g"), "retaining a watched group must succeed");
                 hub.Unwatch(watch);
                 isKept = true;
                 return;
             }
             var again = new GroupReader(log, new BatchSignal());
-            world.Check(hub.WatchAfter(again, "g", position) is not null, "a kept group can be resumed where its watch was cut off");
+            world.Check(hub.WatchAfter(again, "g", position) is not null, "a watch of a retained group must be resumable from the position of the disconnect");
             hub.Release("g");
             Volatile.Write(ref resumed, again);
             answered.Raise();
@@ -162,7 +162,7 @@ internal static class WakeUps
                 var armed = from.Signal.Arm();
                 from.Refresh();
                 var before = read;
-                if (from.ReadNext(out var record, out _, out _) is ReadResult.Event) world.Check(record.Counter == ++read, "each record comes once and in order, from the watch that was cut off or from the one that resumed");
+                if (from.ReadNext(out var record, out _, out _) is ReadResult.Event) world.Check(record.Counter == ++read, "each record must arrive once and in order, from either the disconnected watch or the resumed watch");
                 if (read == before)
                 {
                     client.Await(armed);
@@ -172,30 +172,30 @@ internal static class WakeUps
                 var told = answered.Arm();
                 Volatile.Write(ref cutAt, reader.Position);
                 client.Await(told);
-                from = Volatile.Read(ref resumed)!;   // as just told
+                from = Volatile.Read(ref resumed)!;   // not null, because the ring thread has just signalled the resume
             }
         });
         return [ring, client];
     }, PreemptionsOfMany);
 
-    /// <summary>A stream enters and leaves a gate that another thread closes.</summary>
+    /// <summary>Two streams enter and leave a stream limiter while another thread closes it.</summary>
     public static void Gate(IExploration exploration) => Run(exploration, world =>
     {
         var gate = new StreamLimiter(2, "tests are run by");
         var isEmptied = false;
-        Fiber closer = null!;   // set below, before it runs
+        Fiber closer = null!;   // assigned below, before the thread runs
         void Stream()
         {
             try
             {
                 using var open = gate.Enter();
-                world.Check(!isEmptied, "nobody is in a gate that said it is empty");
+                world.Check(!isEmptied, "no stream may be open after the limiter has reported that all streams have ended");
                 world.Point();
-                world.Check(!isEmptied, "nobody is in a gate that said it is empty");
+                world.Check(!isEmptied, "no stream may be open after the limiter has reported that all streams have ended");
             }
             catch (RpcException)
             {
-                // It was closed already.
+                // The limiter was already closed and rejected the stream.
             }
         }
 
@@ -207,11 +207,11 @@ internal static class WakeUps
         return [closer, world.StartThread("stream", Stream), world.StartThread("another stream", Stream)];
     });
 
-    /// <summary>Messages, commands and the wish to leave are left for the ring thread while it takes and waits.</summary>
+    /// <summary>Other threads post a message, a command and a leave request, while the ring thread drains its mailbox and waits.</summary>
     public static void Mailbox(IExploration exploration) => Run(exploration, world =>
     {
         var mailbox = new Mailbox(4);
-        Fiber ring = null!;   // set below, before it runs
+        Fiber ring = null!;   // assigned below, before the thread runs
         ring = world.StartThread("ring", () =>
         {
             var (messages, commands) = (0, 0);
@@ -246,7 +246,7 @@ internal static class WakeUps
         ];
     }, PreemptionsOfMany);
 
-    /// <summary>The reading task takes places and ends; the ring thread answers; the writing task takes the receipts out.</summary>
+    /// <summary>A session's reading task reserves receipt slots and finishes, the ring thread fills in the results, and the writing task dequeues the receipts.</summary>
     public static void Receipts(IExploration exploration) => Run(exploration, world =>
     {
         const int Messages = 2;
@@ -255,10 +255,10 @@ internal static class WakeUps
         var window = new ReceiptWindow(table, signal);
         var taken = new Queue<ulong>();
         var isComplete = false;
-        Fiber ring = null!, writing = null!;   // set below, before they run
+        Fiber ring = null!, writing = null!;   // assigned below, before the threads run
         var reading = world.StartThread("reading", () =>
         {
-            for (var message = 0; message < Messages; message++) taken.Enqueue(window.ReserveAsync(CancellationToken.None).AsTask().Result);   // there is room: complete at once
+            for (var message = 0; message < Messages; message++) taken.Enqueue(window.ReserveAsync(CancellationToken.None).AsTask().Result);   // completes synchronously, because the window has free slots
             window.Complete();
             isComplete = true;
         });
@@ -279,13 +279,13 @@ internal static class WakeUps
             {
                 var armed = signal.Arm();
                 var before = receipts;
-                while (window.TryDequeue(out var outcome)) world.Check(outcome.Counter == ++receipts, "receipts come once and in the order of sending");
+                while (window.TryDequeue(out var outcome)) world.Check(outcome.Counter == ++receipts, "receipts must arrive once and in send order");
                 window.ReleaseDequeued();
                 if (window.HasEnded) break;
                 if (receipts == before) writing.Await(armed);
             }
 
-            world.Check(receipts == Messages, "every message has its receipt when a window has ended");
+            world.Check(receipts == Messages, "every message must have its receipt when the receipt window ends");
         });
         return [reading, ring, writing];
     }, 1);
