@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.Fuzz;
 
-/// <summary>Who calls the program wrongly is told so, and nothing runs.</summary>
+/// <summary>Checks that the fuzzer rejects an invalid command line with a usage error and runs nothing.</summary>
 public sealed class CommandLineTests
 {
     [Theory]

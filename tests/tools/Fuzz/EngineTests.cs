@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.Fuzz;
 
-/// <summary>The alarm works: a parser that breaks a promise is found, with an input that shows it, and a campaign that says nothing is void.</summary>
+/// <summary>Tests the fuzzing engine itself. It must detect a faulty parser and report the failing input, and it must mark a campaign with too little coverage as void (inconclusive).</summary>
 public sealed class EngineTests
 {
     [Fact]
@@ -39,7 +39,7 @@ public sealed class EngineTests
     [InlineData(true)]
     public void A_hang_is_told_with_the_very_input_that_does_not_end(bool isStateful)
     {
-        // Neither the first of a block nor one at which the time is looked at: those would be right by chance.
+        // The hanging execution is neither the first of a block nor one at which the deadline is checked, because those could be reported correctly by accident.
         const int Before = (2 * Campaign.BlockExecutions) + 101;
         var (clock, calls, stuck) = (new Clock(), 0, Array.Empty<byte>());
         var release = new ManualResetEventSlim();
@@ -54,9 +54,9 @@ public sealed class EngineTests
         { HasState = isStateful };
 
         var failure = Assert.Single(new Campaign(() => target, 5, 1, [], hangLimit: TimeSpan.FromSeconds(2), clock).Run(100_000, null).Failures);
-        release.Set();   // the thread goes on to its end
+        release.Set();   // lets the blocked worker thread finish
 
-        Assert.Equal(("hang", "has not ended after 2 s", 2L), (failure.Kind, failure.Text, failure.Block));
+        Assert.Equal(("hang", "did not finish within 2 s", 2L), (failure.Kind, failure.Text, failure.Block));
         Assert.Equal(stuck, failure.Input);
     }
 
@@ -77,7 +77,7 @@ public sealed class EngineTests
             return sum;
         }
 
-        // Warming up adds the seeds of each thread: two threads, twice as many.
+        // Each thread runs the seed input twice to warm up, so the second thread adds two more seed hashes to the sum.
         var (one, again, two) = (Sum(1), Sum(1), Sum(2));
 
         Assert.Equal(one, again);
@@ -115,7 +115,7 @@ public sealed class EngineTests
 
     private sealed class Broken(Parse parse, params string[] reasons) : Target
     {
-        /// <summary>Before a campaign begins, with the one seed.</summary>
+        /// <summary>The number of warm-up runs of the single seed input before a campaign starts.</summary>
         public const int WarmUpRuns = 2;
 
         public static byte[] Seed { get; } = [1, 2, 3, 4, 5, 6, 7, 8];
@@ -133,7 +133,7 @@ public sealed class EngineTests
         public override int Run(ReadOnlySpan<byte> input) => parse(input);
     }
 
-    /// <summary>Stands still but when a test moves it.</summary>
+    /// <summary>A clock that advances only when a test sets it.</summary>
     private sealed class Clock : TimeProvider
     {
         private long _now = 1;

@@ -12,7 +12,7 @@ using Xunit;
 
 namespace Membership.Fuzz;
 
-/// <summary>Laws of encoders and decoders over drawn values. FsCheck says with which seed a law was broken; arbitrary bytes are shrunk, values with relations of their own are not.</summary>
+/// <summary>Property tests (FsCheck) of encoders and decoders. FsCheck reports the seed of a failing test. Arbitrary bytes are shrunk, but values with internal constraints are not.</summary>
 public sealed class LawTests
 {
     private const int Draws = 2000;
@@ -48,12 +48,12 @@ public sealed class LawTests
     [Fact]
     public void A_record_of_quorum_reads_as_it_was_written_and_no_part_of_it_reads() => Check(RecordOf(), record =>
     {
-        // An older version wrote the same but for what names the electorates: a number, one place for the file and each terms, and two times.
+        // An older version wrote the same record without the voter set references: a count, one index for the file and for each voting configuration, and two times. That prefix must still parse.
         var bytes = record.Encode();
         var older = bytes.Length - (1 + 2 + record.Pending.Count + (2 * sizeof(ulong)));
         return QuorumRecord.Decode(bytes) is { } read && read.Encode().AsSpan().SequenceEqual(bytes) && QuorumRecord.Decode(bytes.AsSpan(0, older)) is not null
             && NoPartReads(bytes, part => part.Length != older && QuorumRecord.Decode(part) is not null);
-    }, Draws / 4);   // each has a thousand parts
+    }, Draws / 4);   // each record has about a thousand prefixes to check
 
     [Fact]
     public void A_file_of_the_state_directory_with_one_changed_bit_does_not_read() => Check(
@@ -73,7 +73,7 @@ public sealed class LawTests
         var reader = new GroupMessageReader(bytes);
         if (reader.ReadVarint() != value || reader.HasFailed || !reader.IsAtEnd) return false;
 
-        // The same number with a zero behind it is no number.
+        // An overlong encoding of the same number, with a trailing zero byte, must be rejected.
         byte[] longer = [.. bytes, 0];
         longer[^2] |= 0x80;
         var refused = new GroupMessageReader(longer);

@@ -6,7 +6,7 @@ using Membership.Virtual;
 
 namespace Membership.Fuzz;
 
-/// <summary>Campaigns against one parser or all of them, from a shell.</summary>
+/// <summary>The fuzzer's entry point. Runs fuzzing campaigns against one parser or all of them.</summary>
 internal static class CommandLine
 {
     private const int JobsMax = 1024;
@@ -17,12 +17,12 @@ internal static class CommandLine
 
     private const string Help = """
         --target NAME|all [--executions N | --seconds S] [--jobs J] [--seed B] [--json] [--keep DIR]
-                                        a campaign (default: all, 2000000 executions, one job, seed 1). Failing inputs go to DIR (default: fuzz-failures)
-        --target NAME --replay FILE     one input, from a .hex file of the corpus or any other file
-        --target NAME --block N         one block of executions, for failures of targets with state
-        --list                          the targets and their reasons
-        --write-corpus DIR              what the encoders write now, as files
-        exit code: 0 only when nothing failed and every reason of every target was met at least 100 times (else the campaign is void)
+                                        run a campaign (default: all, 2000000 executions, one job, seed 1). Failing inputs are saved in DIR (default: fuzz-failures)
+        --target NAME --replay FILE     run one input from a .hex corpus file or any other file
+        --target NAME --block N         run one block of executions, to reproduce a failure of a stateful target
+        --list                          list the targets and their expected outcomes
+        --write-corpus DIR              write the current output of the encoders as corpus files
+        exit code: 0 only if nothing failed and every outcome of every target was reached at least 100 times (otherwise the campaign is void)
         """;
 
     public static int Main(string[] args) => CommandOptions.Run(args, WithValue, Alone, Help, Run);
@@ -38,7 +38,7 @@ internal static class CommandLine
 
         var name = options.Text("target") ?? "all";
         List<Func<Target>> targets = [.. TargetTable.All.Where(make => name == "all" || make().Name == name || make().Name.StartsWith(name + "/", StringComparison.Ordinal))];
-        if (targets.Count == 0) throw new UsageException($"--target {name}: there is no such target; --list names them");
+        if (targets.Count == 0) throw new UsageException($"--target {name}: unknown target; use --list to show all targets");
         if (options.Text("replay") is { } file) return Replay(targets[0](), Corpus.ReadFile(file));
         return Many(targets, options);
     }
@@ -59,7 +59,7 @@ internal static class CommandLine
         var judge = new Judge(target);
         judge.WarmUp(input);
         var verdict = judge.Run(input, out var reason);
-        Console.WriteLine(verdict is { } wrong ? $"{wrong.Kind}: {wrong.Text}" : $"{target.Reasons[reason]}, {judge.AllocatedMax} bytes allocated for {input.Length}");
+        Console.WriteLine(verdict is { } wrong ? $"{wrong.Kind}: {wrong.Text}" : $"{target.Reasons[reason]}, {judge.AllocatedMax} bytes allocated for an input of {input.Length} bytes");
         return verdict is null ? 0 : 1;
     }
 
@@ -113,7 +113,7 @@ internal static class CommandLine
             CultureInfo.InvariantCulture,
             $"{result.Name,-24} {result.Executions,10} executions {result.Rate,9:F0}/s per core {result.AllocatedMax,8} B at most   {string.Join(", ", hits.Select(each => $"{each.reason} {each.hits}"))}"));
         foreach (var failure in result.Failures) Console.WriteLine($"  FAILED {failure.Kind}: {failure.Text}\n    input: {Convert.ToHexStringLower(failure.Input)} (block {failure.Block})");
-        if (result.IsVoid) Console.WriteLine($"  VOID: met less than {TargetResult.HitsMin} times: {string.Join(", ", result.Rare)}");
+        if (result.IsVoid) Console.WriteLine($"  VOID: outcomes reached fewer than {TargetResult.HitsMin} times: {string.Join(", ", result.Rare)}");
     }
 
     private static void Keep(TargetResult result, string folder, ulong seed)
@@ -124,7 +124,7 @@ internal static class CommandLine
             Directory.CreateDirectory(folder);
             var file = Path.Combine(folder, $"{failure.Target.Replace('/', '-')}-{failure.Kind}-{i}.hex");
             File.WriteAllText(file, Corpus.ToHex(failure.Input, $"{failure.Kind}: {failure.Text.ReplaceLineEndings(" ")}, seed {seed}, block {failure.Block}"));
-            Console.WriteLine($"  kept: {file}; replay: --target {failure.Target} --replay {file} (with state: --target {failure.Target} --seed {seed} --block {failure.Block})");
+            Console.WriteLine($"  saved: {file}; replay: --target {failure.Target} --replay {file} (stateful target: --target {failure.Target} --seed {seed} --block {failure.Block})");
         }
     }
 
@@ -134,7 +134,7 @@ internal static class CommandLine
         var rate = executions / Math.Max(results.Sum(result => result.Processor.TotalSeconds), 1e-6);
         var slow = results.Where(result => result.RateMin > 0 && result.Rate < result.RateMin).Select(result => result.Name).ToList();
         var (failed, empty) = (results.Count(result => result.Failures.Count > 0), results.Count(result => result.Failures.Count == 0 && result.IsVoid));
-        if (slow.Count > 0 && !json) Console.WriteLine($"below their pace (told, not failed: it depends on the machine): {string.Join(", ", slow)}");
+        if (slow.Count > 0 && !json) Console.WriteLine($"slower than expected (not a failure, because speed depends on the host): {string.Join(", ", slow)}");
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
             $"fuzzer: {executions} executions in {elapsed.TotalSeconds:F0} s ({rate:F0}/s per core), {results.Count(result => result.IsWell)} targets well, {failed} failed, {empty} void"));

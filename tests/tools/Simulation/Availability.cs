@@ -5,45 +5,45 @@ using Membership.Virtual;
 
 namespace Membership.Simulation;
 
-/// <summary>What users were promised when a machine is lost, on a cluster at rest: whatever may run does so in time without an operator; what must never run twice does when its machine is back, or after one true word (I52).</summary>
-/// <remarks>Without this, to block everything would be the cheapest way to keep all other promises.</remarks>
+/// <summary>Checks the availability guarantee after a node fails in a quiet cluster (I52). Every resource that is allowed to run must restart in time without an operator. An exclusive resource must restart once its node is back or has been correctly confirmed down.</summary>
+/// <remarks>Without this liveness check, a cluster that blocked all resources would satisfy every safety invariant.</remarks>
 internal sealed class Availability(World world, Swarm swarm, ulong seed)
 {
     private const long Second = 1_000_000_000;
 
-    /// <summary>For views, messages and disks, beside what leases, keepers and programs take.</summary>
+    /// <summary>Extra time for view changes, messages and disk writes, on top of the time that leases, keepers and services need. In nanoseconds.</summary>
     private const long Slack = 2 * Second;
 
     private readonly SeededRandom _random = new SeededRandom(seed).Fork(28);
-    private readonly KeeperHabits _habits = swarm.World.Keepers!;   // not null: it is asked for runs with keepers only
+    private readonly KeeperHabits _habits = swarm.World.Keepers!;   // not null: this check is used only in runs with keepers
 
-    /// <summary>Until nobody outside a view holds anything, by the slowest clock.</summary>
+    /// <summary>The time until all leases outside a new view have expired, measured by the slowest clock.</summary>
     private long ClearTime => (long)(ReplicationOptions.LeaseDurationFor(swarm.World.LinkDown).TotalNanoseconds * 1.2 * 1.1);
 
-    /// <summary>Until a witness gives its votes to who is left, where others may still believe that they have them, or where it has forgotten to whom it gave them.</summary>
+    /// <summary>The time until a witness grants its votes to the surviving node, if another node may still hold a grant or the witness has lost its record of grants.</summary>
     private long VotesTime => swarm.Pair == PairKind.WithWitness ? 10 * Second : 0;
 
-    /// <summary>So long others leave to a daemon that is started anew in order what its keeper has.</summary>
+    /// <summary>The time for which other nodes leave a keeper's resources in place while its daemon restarts gracefully.</summary>
     private long RestartTime => swarm.Kinds.Contains(StepKind.OrderlyRestart) ? 12 * Second : 0;
 
-    /// <summary>Somebody is to be switched off: he gets nothing before that is over, whatever becomes of it.</summary>
+    /// <summary>Whether a node is about to be fenced. That node is assigned no resources until the fencing operation ends, whatever its outcome.</summary>
     private bool IsAnybodyGoing => world.Hosts.Any(static host => host.Node is { } node && node.Resources.Machines.Any(static machine => machine.Shooter is not null));
 
-    /// <summary>That takes no longer, by any clock.</summary>
+    /// <summary>An upper bound on the duration of a fencing operation, measured by any clock.</summary>
     private long ShotTime => (long)((swarm.World.Power?.OffWithin ?? TimeSpan.Zero) * 3).TotalNanoseconds;
 
-    /// <summary>A chain of two that moves: both stop, both start.</summary>
+    /// <summary>The time to move a chain of two dependent resources: two stops and two starts.</summary>
     private long MoveTime => 2 * (_habits.StopMax + _habits.StartMax);
 
-    /// <summary>Everybody is here and nothing fails any more. Returns when all runs again after one more loss.</summary>
+    /// <summary>Powers off one more host, and checks that all resources run again in time. Must be called when all nodes are present and all faults have ended.</summary>
     public void Prove()
     {
         var check = 0;
         world.RunTo(world.Now + VotesTime, () => ++check % 16 == 0 && world.Hosts.All(static host => host.Node is { Quorum.IsQuorate: true }));
-        world.RunTo(world.Now + Second);   // what was said without quorum is ordered first
+        world.RunTo(world.Now + Second);   // let operator commands that were issued without quorum be ordered first
         swarm.TakeBackWords(world);
-        foreach (var spec in swarm.World.Resources) world.Hosts[0].Operate(new Operation.Act(spec.Name, ResourceAction.Clear, default));   // what was killed four times on a node stays away from it for a while
-        Await(_habits.AnswerMax + ClearTime + VotesTime + (2 * MoveTime) + Slack, "all nodes are here", static _ => true);
+        foreach (var spec in swarm.World.Resources) world.Hosts[0].Operate(new Operation.Act(spec.Name, ResourceAction.Clear, default));   // clear failures: a resource that was killed four times on a node avoids that node for a while
+        Await(_habits.AnswerMax + ClearTime + VotesTime + (2 * MoveTime) + Slack, "all nodes joined", static _ => true);
         if (world.Hosts.Count < 2 || world.History.Violations.Count > 0) return;
         if (ShotTime > 0) world.RunTo(world.Now + ShotTime, () => !IsAnybodyGoing);
         var lost = world.Hosts.FirstOrDefault(static host => host.Keeps("database")) ?? world.Hosts[0];
@@ -52,22 +52,22 @@ internal sealed class Availability(World world, Swarm swarm, ulong seed)
         world.RunTo(world.Now + ClearTime + VotesTime + Slack);
         if (asked.Node is { Quorum.IsQuorate: true })
         {
-            Await(_habits.AnswerMax + MoveTime, $"node {lost.Id} has no power", spec => !spec.Exclusive && (swarm.Pair != PairKind.TwoNode || spec.ServesBothSides));
-            if (CertainAfter(lost, asked.Node) is { } time) Await(time + MoveTime, $"node {lost.Id} is certainly off", static _ => true);
+            Await(_habits.AnswerMax + MoveTime, $"node {lost.Id} lost power", spec => !spec.Exclusive && (swarm.Pair != PairKind.TwoNode || spec.ServesBothSides));
+            if (CertainAfter(lost, asked.Node) is { } time) Await(time + MoveTime, $"node {lost.Id} was fenced", static _ => true);
             else if (_random.Chance(0.5))
             {
                 asked.Operate(new Operation.ConfirmDown(lost.Id));
-                Await(MoveTime + Slack, $"an operator has said that node {lost.Id} is down", static _ => true);
+                Await(MoveTime + Slack, $"an operator confirmed that node {lost.Id} is down", static _ => true);
             }
         }
 
         lost.Start(hasDisk: true);
         new PowerReturn(world).Await();
         world.RunTo(world.Now + (long)(2 * (swarm.World.Token + swarm.World.Consensus)).TotalNanoseconds + Slack);
-        Await(_habits.AnswerMax + ClearTime + VotesTime + (2 * MoveTime), $"node {lost.Id} is back", static _ => true);
+        Await(_habits.AnswerMax + ClearTime + VotesTime + (2 * MoveTime), $"node {lost.Id} rejoined", static _ => true);
     }
 
-    /// <summary>So long after the view is clear its devices or its watchdog have said that a lost machine is off; null: they say nothing of it.</summary>
+    /// <summary>Returns the time from the expiry of all earlier leases until a fence device or watchdog proves that the failed host is off. Returns null if neither can prove it.</summary>
     private long? CertainAfter(Host lost, MembershipNode asked)
     {
         if (swarm.World.Power is not { } power || asked.Quorum.ProtocolVersion < 2) return null;
@@ -86,7 +86,7 @@ internal sealed class Availability(World world, Swarm swarm, ulong seed)
         if (Missing(isPromised) is not { } name) return;
         var told = world.Hosts.Where(static host => host.Node is { Resources.IsPrimary: true })
             .Select(host => $"node {host.Id}: {string.Join("; ", host.Node!.Resources.Resources.Where(resource => resource.Spec.Name == name).Select(resource => $"{resource.State} on {resource.Owner}, {resource.Reason}"))}");
-        throw new PromiseBrokenException("I52", $"{name} does not run {time / 1e9:F1} s after {why} ({string.Join("; ", told)})");
+        throw new PromiseBrokenException("I52", $"{name} is not running {time / 1e9:F1} s after {why} ({string.Join("; ", told)})");
     }
 
     private string? Missing(Func<ResourceSpec, bool> isPromised) =>

@@ -4,13 +4,13 @@ using Membership.Virtual;
 
 namespace Membership.Simulation;
 
-/// <summary>Many seeds on a few threads, and what came of them.</summary>
+/// <summary>Simulates many seeds on several threads and aggregates the results.</summary>
 public sealed class Campaign(Shape shape)
 {
-    /// <summary>Void runs above this share fail a campaign: it proves too little.</summary>
+    /// <summary>The maximum share of void (inconclusive) runs. A campaign with more fails, because it proves too little.</summary>
     public const double VoidShareMax = 0.01;
 
-    /// <summary>After so many failures a campaign stops: the first ones have to be mended before more are worth their time.</summary>
+    /// <summary>The default number of failures after which a campaign stops. Further runs are of little use until the first failures are fixed.</summary>
     public const int FailuresMax = 100;
 
     private readonly Lock _gate = new();
@@ -26,10 +26,10 @@ public sealed class Campaign(Shape shape)
     private TimeSpan _processor;
     private TimeSpan _slowestConvergence;
 
-    /// <summary>It stops after so many failures: 1 when only the question is whether anything is found.</summary>
+    /// <summary>The number of failures after which this campaign stops. Use 1 to check only whether any failure can be found.</summary>
     public int FailuresEnough { get; init; } = FailuresMax;
 
-    /// <summary>It begins no run after this much processor time; null = no such limit.</summary>
+    /// <summary>The CPU time after which the campaign starts no more runs. Null means no limit.</summary>
     public TimeSpan? ProcessorMax { get; init; }
 
     public IReadOnlyList<RunResult> Failed => _failed;
@@ -40,7 +40,7 @@ public sealed class Campaign(Shape shape)
 
     public TimeSpan Simulated => _simulated;
 
-    /// <summary>Runs seeds until all are done, the time is over or too many have failed.</summary>
+    /// <summary>Simulates seeds until all are done, the time limit is reached or too many have failed.</summary>
     public void Run(IEnumerable<ulong> seeds, int jobs, TimeSpan? limit, Action<string> say)
     {
         var began = Stopwatch.GetTimestamp();
@@ -55,7 +55,7 @@ public sealed class Campaign(Shape shape)
     private bool IsTimeUp(long began, TimeSpan processor, TimeSpan? limit) =>
         Stopwatch.GetElapsedTime(began) >= limit || Environment.CpuUsage.TotalTime - processor >= ProcessorMax;
 
-    /// <summary>Waits for a worker; a run that takes far longer than any other is named while it lasts, so that it can be replayed.</summary>
+    /// <summary>Waits for a worker thread. Meanwhile, logs the seed of any unusually long run, so that it can be replayed.</summary>
     private void Await(Thread worker, Action<string> say)
     {
         while (!worker.Join(LookPace))
@@ -65,7 +65,7 @@ public sealed class Campaign(Shape shape)
                 foreach (var (seed, since) in _running)
                 {
                     if (Stopwatch.GetElapsedTime(since) > LongRun && _long.Add(seed))
-                        say($"seed {seed} has run for {LongRun.TotalSeconds:F0} s\n    replay: {ReplayCommand(seed, shape)}");
+                        say($"seed {seed} has been running for {LongRun.TotalSeconds:F0} s\n    replay: {ReplayCommand(seed, shape)}");
                 }
             }
         }
@@ -122,14 +122,14 @@ public sealed class Campaign(Shape shape)
         if (_runs % 200 == 0) say(string.Create(CultureInfo.InvariantCulture, $"{_runs} runs, {_simulated.TotalHours:F1} h, {_failed.Count} failed"));
     }
 
-    /// <summary>The one command that shows a failure again.</summary>
+    /// <summary>Returns the shell command that reproduces a run with tracing.</summary>
     public static string ReplayCommand(ulong seed, Shape shape) => $"dotnet run -c Release --project tests/tools/Simulation -- --seed {seed}{shape.Words} --trace";
 
     private string Kinds => _failed.Count == 0
         ? ""
         : $" ({string.Join(", ", _failed.GroupBy(run => run.Violations[0].Id).OrderBy(group => group.Key).Select(group => $"{group.Key} {group.Count()}"))})";
 
-    /// <summary>The whole outcome in words.</summary>
+    /// <summary>Formats the campaign's results as a text summary.</summary>
     public string Report()
     {
         var faults = Plan.Faults.Select(kind => $"{kind} {_steps[(int)kind]}");
@@ -138,12 +138,12 @@ public sealed class Campaign(Shape shape)
             CultureInfo.InvariantCulture,
             $"""
              runs {_runs}, failed {_failed.Count}{Kinds}, void {_void}, nodes {shape.Nodes}
-             simulated {_simulated.TotalHours:F2} cluster-hours in {_processor.TotalSeconds:F1} s of processor: {speed:F0} x real time
+             simulated {_simulated.TotalHours:F2} cluster-hours in {_processor.TotalSeconds:F1} s of CPU time: {speed:F0} x real time
              views {_views}, messages {_sends}, deliveries {_deliveries}, slowest convergence {_slowestConvergence.TotalSeconds:F1} s
-             groups: changes {_groups.Changes}, deliveries {_groups.Deliveries}, views with strangers {_groups.Synchronisations + _groups.Cut} of which {_groups.Cut} ended before all were known
-             power: machines switched off {_power.SwitchedOff}, reset by their watchdogs {_power.Reset}, stops that did not end {_power.Stuck}
+             groups: changes {_groups.Changes}, deliveries {_groups.Deliveries}, views with new members {_groups.Synchronisations + _groups.Cut} of which {_groups.Cut} ended before group synchronization finished
+             fencing: hosts powered off {_power.SwitchedOff}, reset by their watchdogs {_power.Reset}, stuck stops {_power.Stuck}
              faults: {string.Join(", ", faults)}
-             datagrams: lost {_network[0]}, duplicated {_network[1]}, held back {_network[2]}, corrupted {_network[3]}, replayed {_network[4]}
+             datagrams: lost {_network[0]}, duplicated {_network[1]}, delayed {_network[2]}, corrupted {_network[3]}, replayed {_network[4]}
              """);
     }
 }

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Membership.Simulation;
 
-/// <summary>The simulated keeper plays what the real one plays in tests/integration/Keeper.Tests.</summary>
+/// <summary>Checks that the simulated keeper passes the same scenarios as the real keeper in tests/integration/Keeper.Tests.</summary>
 public class KeeperScenarioTests
 {
     private const long Second = 1_000_000_000;
@@ -42,7 +42,7 @@ public class KeeperScenarioTests
             case var _ when words[0] == "holds": Assert.Equal(last, Assert.Single(keeper.Holding).StartNumber); break;
             case var _ when words[0] == "stopped": Await(world, () => keeper.Said(last) is { LeaseEnded: false }); break;
             case var _ when words[0] == "let": Await(world, () => keeper.Said(last) is { LeaseEnded: true }); break;
-            default: throw new InvalidOperationException($"nobody knows how to play: {step}");
+            default: throw new InvalidOperationException($"unknown scenario step: {step}");
         }
     }
 

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.Simulation;
 
-/// <summary>Whole nodes, a pair in mode two-node that is cut: both are quorate, and neither gives a lock anew. So it stays when one of them goes over to another mode with a third node.</summary>
+/// <summary>Tests complete nodes in a partitioned two-node cluster. Both nodes are quorate, and neither may reassign a lock. That must remain true when one of them switches to majority mode with a third node.</summary>
 public sealed class LeftTwoNodeTests
 {
     private const long Second = 1_000_000_000;

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.Simulation;
 
-/// <summary>The pieces of the simulator that decide what a run is.</summary>
+/// <summary>Tests the simulator's building blocks, which determine how a run behaves.</summary>
 public class PartsTests
 {
     [Fact]
@@ -24,7 +24,7 @@ public class PartsTests
         }
     }
 
-    /// <summary>A cable was moved to a switch that carries less, and somebody sends a large message.</summary>
+    /// <summary>Simulates moving a cable to a switch with a smaller MTU, after which a node sends a large message.</summary>
     [Theory]
     [InlineData(250, 300, 150)]
     [InlineData(1000, 1200, 600)]

@@ -3,106 +3,106 @@ using Membership.Virtual;
 
 namespace Membership.Simulation;
 
-/// <summary>What a step of a run does. Every fault carries its duration, so that any subset of a plan is a plan.</summary>
+/// <summary>The action of one step of a simulation run. Each fault includes its own duration, so any subset of a plan is also a valid plan.</summary>
 public enum StepKind
 {
-    /// <summary>Node A submits Value bytes, B times.</summary>
+    /// <summary>Node A submits B agreed messages of Value bytes each.</summary>
     SubmitAgreed,
 
-    /// <summary>As SubmitAgreed, with the safe guarantee.</summary>
+    /// <summary>Node A submits B safe messages of Value bytes each.</summary>
     SubmitSafe,
 
-    /// <summary>What A sends on any link does not reach B.</summary>
+    /// <summary>Datagrams from node A do not reach node B on any link.</summary>
     CutOneWay,
 
-    /// <summary>A and B do not reach each other.</summary>
+    /// <summary>Nodes A and B cannot reach each other.</summary>
     CutPair,
 
-    /// <summary>Nodes of the set A and the others do not reach each other.</summary>
+    /// <summary>The nodes in bit set A are partitioned from all other nodes.</summary>
     Partition,
 
-    /// <summary>Three sets: A, B and the rest.</summary>
+    /// <summary>The network splits into three partitions: bit set A, bit set B and the remaining nodes.</summary>
     ThreeWaySplit,
 
-    /// <summary>Link B of node A is dead in both directions.</summary>
+    /// <summary>Link B of node A is down in both directions.</summary>
     LinkDown,
 
-    /// <summary>Node A loses and regains all links, a few times.</summary>
+    /// <summary>Node A loses and regains all of its links several times.</summary>
     Flap,
 
-    /// <summary>The process of node A dies and starts again after the duration.</summary>
+    /// <summary>The daemon of node A crashes, and restarts after the duration.</summary>
     Crash,
 
-    /// <summary>As Crash, and the disk is new.</summary>
+    /// <summary>The daemon of node A crashes, and restarts with an empty disk after the duration.</summary>
     CrashWithoutDisk,
 
-    /// <summary>All processes die at once and start again within the duration.</summary>
+    /// <summary>All daemons crash at once and restart within the duration.</summary>
     CrashAll,
 
-    /// <summary>Node A leaves and starts again after the duration.</summary>
+    /// <summary>Node A leaves the cluster gracefully, and restarts after the duration.</summary>
     Leave,
 
-    /// <summary>Node A is not scheduled for the duration.</summary>
+    /// <summary>Node A gets no CPU time for the duration.</summary>
     Pause,
 
-    /// <summary>Node A needs Value nanoseconds per batch of inputs.</summary>
+    /// <summary>Node A takes Value nanoseconds to process each batch of inputs.</summary>
     Slow,
 
     /// <summary>Disk writes of node A fail.</summary>
     DiskFailure,
 
-    /// <summary>Everybody loses Value per mille more.</summary>
+    /// <summary>Packet loss rises by Value per mille on the whole network.</summary>
     LossBurst,
 
-    /// <summary>Datagrams over Value bytes vanish.</summary>
+    /// <summary>The path MTU shrinks: datagrams larger than Value bytes are dropped.</summary>
     PathShrinks,
 
-    /// <summary>Random bytes go to node A, pretending to come from B.</summary>
+    /// <summary>Node A receives datagrams of random bytes that appear to come from node B.</summary>
     Garbage,
 
-    /// <summary>Something without the key talks to everybody in the name of node A.</summary>
+    /// <summary>A process without the cluster key impersonates node A and sends to all nodes.</summary>
     WrongKey,
 
-    /// <summary>Recorded datagrams are sent again, Value of them.</summary>
+    /// <summary>Value previously recorded datagrams are replayed.</summary>
     ReplayBurst,
 
-    /// <summary>As soon as the first node installs a view, the set A is cut off for Value nanoseconds, and again after each view while the duration lasts.</summary>
+    /// <summary>Each time that the first node installs a new view, the nodes in bit set A are partitioned for Value nanoseconds. This repeats for the duration.</summary>
     CutAtInstall,
 
-    /// <summary>For Value nanoseconds the frames of node A reach nobody while its tokens do; then it is cut off for the rest of the duration.</summary>
+    /// <summary>For Value nanoseconds, node A's data frames are lost while its tokens get through. The node is then partitioned for the rest of the duration.</summary>
     LastFramesLost,
 
-    /// <summary>The next time that a table of locks is on its way to a node, the process of node A dies for a moment and the set B is cut off for Value nanoseconds.</summary>
+    /// <summary>During the next transfer of a lock table snapshot, node A's daemon crashes briefly, and the nodes in bit set B are partitioned for Value nanoseconds.</summary>
     LossWhileBehind,
 
-    /// <summary>The daemon of node A dies, and is back about as soon as others can notice; its keeper and its programs go on.</summary>
+    /// <summary>The daemon of node A crashes, and restarts at about the time when other nodes can detect that. Its keeper and services keep running.</summary>
     DaemonRestart,
 
-    /// <summary>The daemon of node A is started anew in order: it has its keeper go on meanwhile.</summary>
+    /// <summary>The daemon of node A restarts gracefully, and instructs its keeper to keep the resources running meanwhile.</summary>
     OrderlyRestart,
 
-    /// <summary>The keeper of node A is frozen, and what it runs goes on.</summary>
+    /// <summary>The keeper of node A freezes while its resources keep running.</summary>
     KeeperFreeze,
 
-    /// <summary>The keeper of node A dies, with Value 1 also what it runs; the next one serves after the duration.</summary>
+    /// <summary>The keeper of node A dies. If Value is 1, its resources die too. A new keeper takes over after the duration.</summary>
     KeeperDeath,
 
-    /// <summary>Machine A has no power for the duration.</summary>
+    /// <summary>Host A loses power for the duration.</summary>
     PowerLoss,
 
-    /// <summary>What cuts the power of machine A does not answer for the duration.</summary>
+    /// <summary>The fence devices of host A do not respond for the duration.</summary>
     DeviceDeath,
 
-    /// <summary>Machine A is cut off, and its keeper is frozen: what it runs goes on without anybody who could end it.</summary>
+    /// <summary>Host A is partitioned and its keeper freezes, so its resources keep running with nothing on the host to stop them.</summary>
     CutAndFrozen,
 
-    /// <summary>The client of the witness at node A hangs for the duration, and all else goes on.</summary>
+    /// <summary>The witness client on node A hangs for the duration, while the rest of the node keeps running.</summary>
     WitnessHang,
 
-    /// <summary>Node A does not reach the witness for the duration.</summary>
+    /// <summary>Node A cannot reach the witness for the duration.</summary>
     WitnessCut,
 
-    /// <summary>The witness starts anew; with Value 1 on a new disk.</summary>
+    /// <summary>The witness restarts. If Value is 1, it restarts with an empty disk.</summary>
     WitnessRestart,
 
     /// <summary>Session B of node A joins group Value.</summary>
@@ -111,22 +111,22 @@ public enum StepKind
     /// <summary>Session B of node A leaves group Value.</summary>
     GroupLeave,
 
-    /// <summary>The process of session B of node A ends; the next one under that number is another.</summary>
+    /// <summary>The client process of session B on node A exits. The next session with that number belongs to a new process.</summary>
     SessionEnd,
 
-    /// <summary>Session B of node A sends Value bytes to all its groups.</summary>
+    /// <summary>Session B of node A sends an agreed message of Value bytes to all of its groups.</summary>
     GroupSendAgreed,
 
-    /// <summary>As GroupSendAgreed, with the safe guarantee.</summary>
+    /// <summary>Session B of node A sends a safe message of Value bytes to all of its groups.</summary>
     GroupSendSafe,
 }
 
-/// <summary>One step: when, what, to whom, for how long.</summary>
+/// <summary>One step of a simulation plan: its start time, action, targets and duration. <see cref="StepKind"/> defines the meaning of A, B and Value.</summary>
 public readonly record struct Step(long At, StepKind Kind, int A, int B, long Value, long Duration)
 {
     public bool IsSubmit => Kind is StepKind.SubmitAgreed or StepKind.SubmitSafe;
 
-    /// <summary>Something a session does.</summary>
+    /// <summary>Whether this step is an action of a client's group session.</summary>
     public bool IsOfSession => Kind is StepKind.GroupJoin or StepKind.GroupLeave or StepKind.SessionEnd or StepKind.GroupSendAgreed or StepKind.GroupSendSafe;
 
     public override string ToString() => string.Create(
@@ -145,16 +145,16 @@ public readonly record struct Step(long At, StepKind Kind, int A, int B, long Va
     };
 }
 
-/// <summary>All steps of a run, drawn before it begins: the list that is shrunk when the run fails.</summary>
+/// <summary>Generates all steps of a run before the run starts. When a run fails, this list is what the shrinker minimizes.</summary>
 public static class Plan
 {
-    /// <summary>Bytes of the rare very large message.</summary>
+    /// <summary>The size of the rare, very large message, in bytes.</summary>
     public const int HugeBytes = 2 * 1024 * 1024;
 
     private const long Second = 1_000_000_000;
     private const long Millisecond = 1_000_000;
 
-    /// <summary>The kinds that are faults.</summary>
+    /// <summary>The step kinds that inject faults.</summary>
     public static readonly StepKind[] Faults = [.. Enum.GetValues<StepKind>().Where(kind => kind is not (StepKind.SubmitAgreed or StepKind.SubmitSafe) && !new Step(0, kind, 0, 0, 0, 0).IsOfSession)];
 
     public static IReadOnlyList<Step> Draw(Swarm swarm, ulong seed)
@@ -189,7 +189,7 @@ public static class Plan
         var brief = (long)random.LogBetween(Millisecond, 2 * token);
         var any = (long)random.LogBetween(10 * Millisecond, 15 * Second);
         if (swarm.HasShortCuts && random.Chance(0.6)) any = AboutLease(swarm, random);
-        if (swarm.World.Power is not null && random.Chance(0.5)) any = random.Between(2 * Second, 30 * Second);   // long enough for somebody to be switched off
+        if (swarm.World.Power is not null && random.Chance(0.5)) any = random.Between(2 * Second, 30 * Second);   // long enough for a node to be fenced
         return kind switch
         {
             StepKind.CutAtInstall => new Step(at, kind, 1 + random.Next((1 << nodes) - 2), 0, (long)random.LogBetween(Millisecond, 2 * token), Math.Max(any, Second)),
@@ -216,10 +216,10 @@ public static class Plan
         };
     }
 
-    /// <summary>Long enough for a view without who is cut off, and he may come back with time left for what he has.</summary>
+    /// <summary>Returns a duration close to the lease: long enough for a view to form without the partitioned node, which may still return before its lease expires.</summary>
     private static long AboutLease(Swarm swarm, SeededRandom random) => (long)(swarm.World.LinkDown.TotalNanoseconds * (0.9 + random.NextDouble()));
 
-    /// <summary>Some pauses last about as long as a sleep may before it counts as a long one: the others have just gone on, and the sleeper still takes what lies in its socket.</summary>
+    /// <summary>Replaces half of the brief pauses with one near the threshold for a long pause. The other nodes have then just moved on, while the paused node still processes the datagrams in its socket.</summary>
     private static long OrAlmostLong(long brief, Swarm swarm) =>
         brief % 2 == 0 ? (long)(swarm.World.LinkDown.TotalNanoseconds * (0.6 + (0.6 * (brief / 2 % 1000) / 1000))) : brief;
 

@@ -3,21 +3,21 @@ using Membership.Virtual;
 
 namespace Membership.Simulation;
 
-/// <summary>Nothing fails any more, and some machines have been switched off: the cluster switches them on again in time (I56). Where no view can, people do.</summary>
+/// <summary>Checks that the cluster powers fenced hosts back on in time after all faults have ended (I56). If no view is able to do so, a simulated operator does.</summary>
 internal sealed class PowerReturn(World world)
 {
     private const long Second = 1_000_000_000;
 
-    /// <summary>After orders without success a node waits up to a minute, and for others that come first; a daemon that was to come back is waited for.</summary>
+    /// <summary>The time limit for powering a host back on. A node waits up to a minute after failed attempts, waits for nodes that have precedence, and waits for a daemon that is expected to restart.</summary>
     private const long ReturnMax = 130 * Second;
 
-    /// <summary>Whoever can see each other has a view by then.</summary>
+    /// <summary>The time within which nodes that can reach each other have formed a view.</summary>
     private const long ViewMax = 90 * Second;
 
-    /// <summary>What operators say is done by then.</summary>
+    /// <summary>The time within which an operator command takes effect.</summary>
     private const long WordTime = 3 * Second;
 
-    /// <summary>Returns when all machines have power, and nobody wants one off.</summary>
+    /// <summary>Runs the simulation until all hosts have power and no power-off request is pending.</summary>
     public void Await()
     {
         if (world.BootMax == 0) return;
@@ -33,7 +33,7 @@ internal sealed class PowerReturn(World world)
             foreach (var host in world.Hosts.Where(static host => host.IsSwitchedOff))
             {
                 if (unable >= ViewMax || actor?.Node is { } node && node.Resources.GoneForGood.Contains(host.Id)) host.SwitchOnByHand();
-                else if (able >= ReturnMax) throw new PromiseBrokenException("I56", $"node {host.Id} was switched off, and node {actor?.Id} has not switched it on again in {able / Second} s");
+                else if (able >= ReturnMax) throw new PromiseBrokenException("I56", $"node {host.Id} was fenced, and node {actor?.Id} did not power it back on within {able / Second} s");
             }
         }
 

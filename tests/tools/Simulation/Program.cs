@@ -5,7 +5,7 @@ using Membership.Virtual;
 
 namespace Membership.Simulation;
 
-/// <summary>Campaigns, single seeds, shrinking and the table of ring sizes from a shell.</summary>
+/// <summary>The simulator's entry point. Runs campaigns and single seeds, minimizes failing runs, and prints the table of costs by ring size.</summary>
 internal static class CommandLine
 {
     private static readonly string[] WithValue = ["seeds", "first", "base", "jobs", "minutes", "cpu", "failures", "skip", "nodes", "seed", "keep", "shrink", "soak", "budget", "trace-from"];
@@ -13,17 +13,17 @@ internal static class CommandLine
 
     private const string Help = """
         --seeds N [--first S] [--base B] [--jobs J] [--minutes M] [--cpu SECONDS] [--failures F] [--skip 1,2,3] [--nodes K]
-                                                                                 a campaign: seeds S.. or drawn from B, until time is up or F have failed; without these seeds
-        --seed S [--nodes K] [--keep 1,2,3] [--trace]                            one run, with only these steps of its plan
-        --shrink S [--nodes K]                                                   the fewest steps that still break the invariant
-        --contention, --no-contention                                            with each of these: programs contend for many locks in all runs, or in none
-        --owners, --no-owners                                                    the same: keepers and programs are slow, freeze and die, and some resources must never run twice
-        --fencing, --no-fencing                                                  the same, of runs with owners: devices switch machines off and on, and watchdogs reset them
+                                                                                 run a campaign with seeds from S on, or derived from B, until time is up or F have failed; --skip omits seeds
+        --seed S [--nodes K] [--keep 1,2,3] [--trace]                            run one seed; --keep runs only these steps of its plan
+        --shrink S [--nodes K]                                                   find the fewest steps that still violate the invariant
+        --contention, --no-contention                                            in all runs or in none (any command above): clients contend for many locks
+        --owners, --no-owners                                                    in all runs or in none: keepers and services are slow, freeze and die; some resources are exclusive
+        --fencing, --no-fencing                                                  in all runs or in none: as --owners, and fence devices and watchdogs power off or reset hosts
         --soak TIME [--seeds N] [--first S] [--base B] [--jobs J] [--budget MILLIONS]
-                                                                                 runs of TIME (30m, 6h, 7d) with lasting faults and settings from their whole range;
-                                                                                 nodes, links and timing are reduced until a run fits its budget of events
-        --soak TIME --seed S [--budget MILLIONS] [--trace-from TIME]             one such run
-        --table                                                                  rotation and view change of rings of 2 to 32 nodes
+                                                                                 soak runs of TIME (30m, 6h, 7d) with persistent faults and settings from their whole range;
+                                                                                 node count, link count and speed are reduced until a run fits its event budget
+        --soak TIME --seed S [--budget MILLIONS] [--trace-from TIME]             run one soak seed
+        --table                                                                  print token rotation and view change times for rings of 2 to 32 nodes
         """;
 
     public static int Main(string[] args) => CommandOptions.Run(args, WithValue, Alone, Help, Run);

@@ -6,7 +6,7 @@ using Membership.Virtual;
 
 namespace Membership.Simulation;
 
-/// <summary>The case by which the simulator's own speed is told: five nodes, 100 messages/s, a hop of 2 ms, one core, every event checked.</summary>
+/// <summary>The benchmark of the simulator's own speed: five nodes, 100 messages/s, 2 ms per hop, one core, and every event checked.</summary>
 internal static class ReferenceCase
 {
     private const int Nodes = 5;
@@ -16,10 +16,10 @@ internal static class ReferenceCase
     private const long Second = 1_000_000_000;
     private static readonly byte[] Payload = new byte[100];
 
-    /// <summary>One sentence; nine runs with the keyed-hash sealer, one with AES-GCM.</summary>
+    /// <summary>Measures nine runs with the keyed-hash cipher and one with AES-GCM, and returns a one-line summary.</summary>
     public static string Measure()
     {
-        Run(new KeyedHashCipherSuite());   // the runtime compiles
+        Run(new KeyedHashCipherSuite());   // warm up the JIT compiler
         var started = Stopwatch.GetTimestamp();
         var delivered = 0L;
         for (var i = 0; i < Runs; i++) delivered += Run(i == Runs - 1 ? new AesGcmSuite() : new KeyedHashCipherSuite());

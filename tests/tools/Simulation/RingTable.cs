@@ -5,13 +5,13 @@ using Membership.Virtual;
 
 namespace Membership.Simulation;
 
-/// <summary>What a ring costs by its size, in virtual time: for docs/performance.md.</summary>
+/// <summary>Measures the cost of a ring by its size, in virtual time. Produces the table in docs/performance.md.</summary>
 internal static class RingTable
 {
     private const long Second = 1_000_000_000;
     private static readonly byte[] Payload = new byte[64];
 
-    /// <summary>One row for each ring size; hop 0.1 ms, no faults, timing lan.</summary>
+    /// <summary>Returns a Markdown table with one row per ring size. Uses 0.1 ms per hop, no faults and the lan timing profile.</summary>
     public static string Measure()
     {
         var table = new StringBuilder("""

@@ -1,13 +1,13 @@
 namespace Membership.Simulation;
 
-/// <summary>What of a run is asked for, and not drawn from its seed.</summary>
-/// <param name="Nodes">Machines; where programs contend for locks, or keepers are slow, there may be fewer.</param>
-/// <param name="Contends">Programs contend for many locks; null: as it is drawn.</param>
-/// <param name="Owns">Keepers and programs are slow, freeze and die, and some resources must never run twice; null: as it is drawn.</param>
-/// <param name="Fences">As those, and devices cut the power of machines, and watchdogs reset them; null: as it is drawn.</param>
+/// <summary>The settings of a simulation run that the caller fixes, instead of deriving them from the seed.</summary>
+/// <param name="Nodes">The number of nodes. Runs with lock contention or slow keepers may use fewer.</param>
+/// <param name="Contends">Whether clients contend for many locks. If null, the seed decides.</param>
+/// <param name="Owns">Whether keepers and services are slow, freeze and die, and some resources are exclusive. If null, the seed decides.</param>
+/// <param name="Fences">Whether the run has keeper faults and also fence devices and watchdogs that power off or reset hosts. If null, the seed decides.</param>
 public sealed record Shape(int Nodes = 5, bool? Contends = null, bool? Owns = null, bool? Fences = null)
 {
-    /// <summary>As the command line has it.</summary>
+    /// <summary>These settings as command-line arguments.</summary>
     public string Words => (Nodes == 5 ? "" : $" --nodes {Nodes}") + Word(Contends, "contention") + Word(Owns, "owners") + Word(Fences, "fencing");
 
     private static string Word(bool? isWanted, string name) => isWanted switch { true => $" --{name}", false => $" --no-{name}", null => "" };

@@ -1,12 +1,12 @@
 namespace Membership.Simulation;
 
-/// <summary>Makes a failing run short: leaves out steps by halves, quarters and so on while the same invariant still breaks.</summary>
+/// <summary>Minimizes a failing run. Removes halves, quarters and ever smaller parts of its steps, as long as the same invariant is still violated.</summary>
 public static class Shrinker
 {
-    /// <summary>Runs that a shrinking may take.</summary>
+    /// <summary>The maximum number of simulation runs that one minimization may use.</summary>
     public const int RunsMax = 400;
 
-    /// <summary>The numbers of the steps that are needed, or null when the seed does not fail.</summary>
+    /// <summary>Returns the indexes of the steps needed to reproduce the failure, or null if the seed does not fail.</summary>
     public static IReadOnlyList<int>? Shrink(ulong seed, Shape shape, Action<string> say)
     {
         var first = Simulator.Run(seed, shape);
@@ -14,7 +14,7 @@ public static class Shrinker
         var id = first.Violations[0].Id;
         var kept = Enumerable.Range(0, Plan.Draw(Swarm.Draw(seed, shape), seed).Count).ToList();
         var runs = 0;
-        say($"seed {seed} breaks {id} with {kept.Count} steps");
+        say($"seed {seed} violates {id} with {kept.Count} steps");
         for (var part = Math.Max(1, kept.Count / 2); kept.Count > 0 && runs < RunsMax;)
         {
             var before = kept.Count;

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Membership.Simulation;
 
-/// <summary>What every test run simulates: the regressions, and seeds nobody has tried before.</summary>
+/// <summary>The simulations that are part of every test run: the regression seeds and new random seeds.</summary>
 public class SimulationTests(ITestOutputHelper output)
 {
     private const int FreshSeeds = 24;
@@ -34,7 +34,7 @@ public class SimulationTests(ITestOutputHelper output)
     [Fact]
     public void Fresh_seeds_break_nothing()
     {
-        // The campaign of test.sh runs thousands; this is the part that every `dotnet test` does.
+        // The campaign in test.sh runs thousands of seeds. This is the small share that every `dotnet test` runs.
         var origin = (ulong)FreshSeed.Draw() << 10;
         output.WriteLine($"base seed {origin}: seeds {origin} to {origin + FreshSeeds - 1}");
         var campaign = new Campaign(new Shape());

@@ -8,44 +8,44 @@ using Membership.Virtual.Witness;
 
 namespace Membership.Simulation;
 
-/// <summary>How a run ended.</summary>
+/// <summary>The outcome of a simulation run.</summary>
 public enum Verdict
 {
-    /// <summary>Enough happened and nothing was broken.</summary>
+    /// <summary>The run had enough activity and violated no invariant.</summary>
     Passed,
 
-    /// <summary>Nothing was broken, but too little happened to prove anything.</summary>
+    /// <summary>The run is inconclusive: it violated no invariant, but had too little activity to prove anything.</summary>
     Void,
 
-    /// <summary>An invariant was broken, or a node threw.</summary>
+    /// <summary>An invariant was violated, or a node threw an exception.</summary>
     Failed,
 }
 
-/// <summary>What a run did.</summary>
+/// <summary>The outcome and statistics of one simulation run.</summary>
 public sealed record RunResult(
     ulong Seed, Verdict Verdict, IReadOnlyList<Violation> Violations, ulong TraceHash, TimeSpan Simulated, TimeSpan Processor, long Events,
     int Views, long Sends, long Deliveries, int[] Steps, long[] NetworkFaults, TimeSpan Convergence, GroupTally Groups, PowerTally Power);
 
-/// <summary>One run of one seed.</summary>
+/// <summary>Runs the deterministic cluster simulation for one seed.</summary>
 public static class Simulator
 {
-    /// <summary>A run with fewer deliveries is void.</summary>
+    /// <summary>The minimum number of message deliveries. A run with fewer is void (inconclusive).</summary>
     public const int DeliveriesMin = 200;
 
-    /// <summary>A run with fewer regular views is void.</summary>
+    /// <summary>The minimum number of regular views. A run with fewer is void (inconclusive).</summary>
     public const int ViewsMin = 1;
 
     private const int FramesShown = 6;
     private const long Second = 1_000_000_000;
 
-    /// <summary>Beside two rotations: the holder may be asked in the moment before the token reaches it, and is asked again after 10 ms.</summary>
+    /// <summary>The time allowed, on top of two rotations, for the release of a held token. The request may reach the holder just before the token does, and is then repeated after 10 ms.</summary>
     private const long HoldAnswerMax = 15_000_000;
 
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Merge = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan HoldDownMax = TimeSpan.FromSeconds(60);
 
-    /// <summary>Runs a seed. <paramref name="keep"/>: numbers of the steps of its plan that are done; null = all.</summary>
+    /// <summary>Simulates one seed. <paramref name="keep"/> lists the indexes of the plan's steps to execute; null executes all of them.</summary>
     public static RunResult Run(ulong seed, Shape? shape = null, IReadOnlyList<int>? keep = null, Action<string>? trace = null)
     {
         var swarm = Swarm.Draw(seed, shape ?? new Shape());
@@ -101,7 +101,7 @@ public static class Simulator
             world.GroupTally, world.PowerTally);
     }
 
-    /// <summary>A node must not throw whatever the network brings: the run is the place to say so, with its seed.</summary>
+    /// <summary>Converts an exception into a violation that is reported with the run's seed. A node must never throw, whatever it receives from the network.</summary>
     internal static Violation ViolationOf(Exception thrown) => thrown switch
     {
         InvariantBrokenException broken => new Violation(broken.Id, $"a node stopped: {broken.Message}", FirstFrames(broken)),
@@ -126,7 +126,7 @@ public static class Simulator
         }
     }
 
-    /// <summary>Faults are over: all nodes must come together, deliver everything and then stay as they are.</summary>
+    /// <summary>Ends all faults, and checks that the nodes form one view, deliver every message and then remain stable. Returns the time that convergence took.</summary>
     private static TimeSpan Converge(World world, Swarm swarm, StepRunner runner, ulong seed)
     {
         runner.StopAll();
@@ -138,7 +138,7 @@ public static class Simulator
         var bound = (3 * (swarm.World.Token + swarm.World.Consensus)) + Merge + (runner.CanHoldDown ? HoldDownMax : TimeSpan.Zero) + (swarm.FileChangeEvery is null ? TimeSpan.Zero : Merge);
         var deadline = began + (long)bound.TotalNanoseconds;
 
-        // Silence that began under the faults may still end in a verdict: calm (I15) begins when that time is over.
+        // Silence that began during the faults can still cause a peer to be declared down. The calm period (I15) starts only after that timeout.
         world.RunTo(began + (2 * (long)swarm.World.LinkDown.TotalNanoseconds));
         var check = 0;
         var settled = world.RunTo(deadline, () => ++check % 64 == 0 && IsSettled(world));
@@ -188,20 +188,20 @@ public static class Simulator
         foreach (var host in world.Hosts) host.EndLocks();
     }
 
-    /// <summary>Programs go on contending while nothing fails, and then give back what they have. Returns when all should be idle.</summary>
+    /// <summary>Lets clients contend for locks without faults, and then has them release everything. Returns the time from which all nodes should be idle.</summary>
     private static long RestUnderLocks(World world, Swarm swarm)
     {
         world.BeginCalm();
         world.RunTo(world.Now + (2 * Second));
         EndLocks(world);
         var check = 0;
-        world.RunTo(world.Now + (long)Merge.TotalNanoseconds, () => ++check % 64 == 0 && world.Hosts.All(static host => host.Node?.Locks.Entries.Any() is not true));   // one after the other gets what it waited for, and gives it back
-        var isLast = world.Now + (2 * (long)swarm.World.LinkDown.TotalNanoseconds);   // who lost a member of its view waits for so long
+        world.RunTo(world.Now + (long)Merge.TotalNanoseconds, () => ++check % 64 == 0 && world.Hosts.All(static host => host.Node?.Locks.Entries.Any() is not true));   // each waiter in turn acquires its lock and releases it
+        var isLast = world.Now + (2 * (long)swarm.World.LinkDown.TotalNanoseconds);   // a node that lost a member of its view waits this long
         world.RunTo(isLast);
         return isLast;
     }
 
-    /// <summary>D5: whoever holds the token of an idle ring gives it at once to who asks: the message is everywhere after two rotations, not after the hold.</summary>
+    /// <summary>Checks D5: the node that holds the token of an idle ring releases it on request. A message must reach all nodes within two rotations, without waiting for the hold time.</summary>
     private static void SendIntoIdleRing(World world, StepRunner runner, Host sender)
     {
         if (world.History.Violations.Count > 0) return;
@@ -209,18 +209,18 @@ public static class Simulator
         var (began, place) = (world.Now, sender.Node?.Replication.Position);
         var limit = began + (2 * (world.Hosts.Count + 1) * (network.Hop + network.Jitter)) + HoldAnswerMax;
         var missing = world.Hosts.Select(host => host.Id).ToHashSet();
-        world.MessageDelivered = (host, delivery, _) => missing.Remove(host.Id); // idle: there is no other message
+        world.MessageDelivered = (host, delivery, _) => missing.Remove(host.Id); // the ring is idle, so no other message is delivered
         runner.Submit(sender, 100, 1, DeliveryLevel.Agreed);
         world.RunTo(limit, () => missing.Count == 0);
         world.MessageDelivered = null;
         if (missing.Count == 0 || world.History.Violations.Count > 0) return;
-        if (sender.Node!.Replication.Position != place)   // not null: it sends
+        if (sender.Node!.Replication.Position != place)   // not null: the sender is running
         {
-            SendIntoIdleRing(world, runner, sender);   // it was not idle: a node had something to say of resources
+            SendIntoIdleRing(world, runner, sender);   // retry: the ring was not idle, because a node sent a resource operation
             return;
         }
 
-        throw new PromiseBrokenException("D5", $"a message of node {sender.Id} to an idle ring was not at node {missing.Min(node => node.Value)} after {(limit - began) / 1e6:F0} ms: the token was held");
+        throw new PromiseBrokenException("D5", $"a message from node {sender.Id} on an idle ring did not reach node {missing.Min(node => node.Value)} within {(limit - began) / 1e6:F0} ms, because the token was held");
     }
 
     private static bool IsSettled(World world)

@@ -8,14 +8,14 @@ using Membership.Virtual.Witness;
 
 namespace Membership.Simulation;
 
-/// <summary>Does the steps of a plan to a world, and undoes them when their time is over.</summary>
+/// <summary>Applies the steps of a plan to the simulated cluster, and reverts each fault when its duration ends.</summary>
 internal sealed class StepRunner
 {
     private const int GarbageBytesMax = 1500;
     private const int DisturbancesForHoldDown = 3;
     private const long LookEvery = 3_000_000;
 
-    /// <summary>As the daemon has it where nobody can say whether there will be a next one.</summary>
+    /// <summary>How long a keeper waits to be adopted by a restarted daemon, in nanoseconds. The real daemon uses this value when it cannot tell whether it will be restarted.</summary>
     private const long AdoptionMax = 10_000_000_000;
 
     private readonly World _world;
@@ -45,16 +45,16 @@ internal sealed class StepRunner
         for (var i = 0; i < _payload.Length; i += 8) BitConverter.TryWriteBytes(_payload.AsSpan(i), random.NextUInt64());
     }
 
-    /// <summary>Null: nobody asks one.</summary>
+    /// <summary>The simulated witness, or null if the run uses none.</summary>
     public VirtualWitness? Witness { get; init; }
 
-    /// <summary>How often each kind was done.</summary>
+    /// <summary>The number of executed steps of each kind.</summary>
     public int[] Used { get; } = new int[Enum.GetValues<StepKind>().Length];
 
-    /// <summary>Memberships may have ended early often enough that a node is held out for a while (three times in 60 s with one boot).</summary>
+    /// <summary>Whether a node may be in hold-down, which excludes it for a while after its membership ends early three times within 60 s in one incarnation.</summary>
     public bool CanHoldDown { get; private set; }
 
-    /// <summary>All faults end: everything heals, everybody runs.</summary>
+    /// <summary>Ends all faults: heals the network and starts or resumes every node.</summary>
     public void StopAll()
     {
         _isOver = true;
@@ -72,10 +72,10 @@ internal sealed class StepRunner
         }
     }
 
-    /// <summary>A message of its own bytes: no two look alike.</summary>
+    /// <summary>Submits messages with a randomly marked payload, so that submissions can be told apart.</summary>
     public SubmitResult Submit(Host host, int size, int count, DeliveryLevel level) => host.Submit(Payload(size), level, count);
 
-    /// <summary>A session of each node joins a group and sends to it: with nothing else going on, all of it must arrive.</summary>
+    /// <summary>Has one session on each node join a group and send to it. In a quiet cluster, all of these messages must be delivered.</summary>
     public void SendToGroupsAtRest()
     {
         foreach (var host in _world.Hosts)
@@ -175,8 +175,8 @@ internal sealed class StepRunner
         }
     }
 
-    /// <summary>Whoever replaces a disk puts the present file on the new one: that in force where the newest terms are. A machine that it does not name is left as it was, and so is the only one of the cluster that knows these terms:
-    /// without it nobody could tell who counts, and an operator has to say it.</summary>
+    /// <summary>Restarts a host with a replaced disk. In runs with keepers, the operator installs the current configuration file, which is the one that belongs to the newest voting configuration.</summary>
+    /// <remarks>A host keeps its old disk if that file does not list it, or if it is the only member that knows the newest voting configuration. Without that host, the voter set would be unknown and an operator would have to specify it.</remarks>
     private void StartOnNewDisk(Host host)
     {
         if (_options.Keepers is null)
@@ -187,14 +187,14 @@ internal sealed class StepRunner
 
         var newest = _world.Hosts.Select(static each => each.QuorumOnDisk?.Voting).MaxBy(static terms => terms?.Number ?? 0);
         var present = newest?.VoterSet?.Options;
-        var isLost = present is not null && IsNamed(host) && _world.Hosts.Any(other => other != host && IsNamed(other) && other.QuorumOnDisk?.Voting.Number == newest!.Number);   // not null: it has rules
-        if (isLost) host.CopyFile(present!);   // as just asked
+        var isLost = present is not null && IsNamed(host) && _world.Hosts.Any(other => other != host && IsNamed(other) && other.QuorumOnDisk?.Voting.Number == newest!.Number);   // not null: its options were found above
+        if (isLost) host.CopyFile(present!);   // not null: checked by isLost
         host.Start(hasDisk: !isLost);
 
         bool IsNamed(Host machine) => present.Voters.Any(voter => voter.Node == machine.Id);
     }
 
-    /// <summary>The service manager does not wait for ever: what has not left by now is killed, then started again.</summary>
+    /// <summary>Kills a daemon that has not finished leaving, as a service manager does after its timeout, and starts it again.</summary>
     private static void ReturnAfterLeave(Host host)
     {
         host.Crash();
@@ -231,7 +231,7 @@ internal sealed class StepRunner
         else _world.Network.LoseFrames(step.A, -1);
     }
 
-    /// <summary>The first of a ring's members installed it: the others are a moment behind.</summary>
+    /// <summary>Starts the pending partitions when the first member of a ring installs its view, just before the other members do.</summary>
     private void OnInstalled(View view)
     {
         if (_isOver || view.Transitional || !_met.Add(view.Id.Ring)) return;
@@ -243,7 +243,7 @@ internal sealed class StepRunner
         }
     }
 
-    /// <summary>Looks often enough: a copy is under way for some rotations.</summary>
+    /// <summary>Polls until a lock table snapshot is in transfer, and then injects the fault. A transfer lasts several rotations, so polling does not miss it.</summary>
     private void WaitForCopy(int index, Step step)
     {
         if (_isOver || !_active[index]) return;
@@ -299,13 +299,13 @@ internal sealed class StepRunner
         _ => false,
     };
 
-    /// <summary>Can make a node lose its membership and keep its boot.</summary>
+    /// <summary>Returns whether this fault can end a node's membership without restarting its daemon.</summary>
     private static bool CutsOff(StepKind kind) => kind is StepKind.CutOneWay or StepKind.CutPair or StepKind.Partition or StepKind.ThreeWaySplit or
         StepKind.LinkDown or StepKind.CutAndFrozen or StepKind.Flap or StepKind.Pause or StepKind.Slow or StepKind.LossBurst or StepKind.PathShrinks;
 
     private static int Side(Step step, int node) => (step.A >> node & 1) != 0 ? 0 : (step.B >> node & 1) != 0 ? 1 : 2;
 
-    /// <summary>A process with the cluster's configuration but not its key.</summary>
+    /// <summary>A process that has the cluster's configuration but not its key.</summary>
     private sealed class Intruder(World world, int position) : INodeEffects, INodeObserver
     {
         private readonly MembershipNode _node = world.BuildForeign(world.Nodes[position]);

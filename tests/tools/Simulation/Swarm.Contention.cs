@@ -3,22 +3,22 @@ using Membership.Virtual;
 
 namespace Membership.Simulation;
 
-/// <content>Runs in which programs contend for many locks while nodes come and go, and little else is sent.</content>
+/// <content>Settings for runs in which clients contend for many locks while nodes join and leave, with little other traffic.</content>
 public sealed partial record Swarm
 {
-    /// <summary>Of runs whose shape does not say it.</summary>
+    /// <summary>The share of runs that have lock contention, if the run options leave it to the seed.</summary>
     private const double ContentionShare = 0.3;
 
-    /// <summary>What programs do with many locks; null: there are none of these.</summary>
+    /// <summary>The lock contention workload, or null if the run has none.</summary>
     public Contention? Contention { get; init; }
 
-    /// <summary>Many faults last about as long as a lease: who was away comes back with time left for what it has.</summary>
+    /// <summary>Whether many faults last about as long as a lease, so that a partitioned node returns before its lease has expired.</summary>
     public bool HasShortCuts { get; init; }
 
-    /// <summary>Some machines begin with a version that knows older rules, and are upgraded one after the other while faults go on.</summary>
+    /// <summary>Whether some nodes start with an older protocol version and get a rolling upgrade while faults continue.</summary>
     public bool Upgrades { get; init; }
 
-    /// <summary>Installs the newer version; it runs from the next start on, which comes soon.</summary>
+    /// <summary>Schedules the upgrades. Each one installs the newer version, which takes effect at the restart that follows.</summary>
     internal void ScheduleUpgrades(World world, ulong seed)
     {
         if (!Upgrades) return;
@@ -46,7 +46,7 @@ public sealed partial record Swarm
         var nodes = Math.Min(swarm.World.Nodes, random.Chance(0.6) ? 3 : 5);
         var names = (int)random.LogBetween(4, 60);
         var isTight = random.Chance(0.3);
-        var pace = random.Chance(0.2) ? 5 : 1;   // as lan and fast, or as wan
+        var pace = random.Chance(0.2) ? 5 : 1;   // 1 matches the lan and fast timing profiles, 5 matches wan
         return swarm with
         {
             World = swarm.World with

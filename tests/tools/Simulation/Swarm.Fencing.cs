@@ -3,18 +3,18 @@ using Membership.Virtual;
 
 namespace Membership.Simulation;
 
-/// <content>Runs with owners in which devices cut the power of machines, and watchdogs reset them.</content>
+/// <content>Settings for runs that have keeper faults and also fencing: fence devices power hosts off, and watchdogs reset them.</content>
 public sealed partial record Swarm
 {
-    /// <summary>Of runs with owners.</summary>
+    /// <summary>The share of runs with keeper faults that also have fencing.</summary>
     private const double FencingShare = 0.5;
 
     private static StepKind[] OfPower => [StepKind.DeviceDeath, StepKind.CutAndFrozen];
 
-    /// <summary>Mean time between two words of operators who move what must never run twice, in nanoseconds; null: none are said.</summary>
+    /// <summary>The mean time between operator commands that move an exclusive resource, in nanoseconds. Null if there are none.</summary>
     public long? MoveEvery { get; init; }
 
-    /// <summary>The same operators have machines switched off and on.</summary>
+    /// <summary>Whether the operators who move resources also power hosts off and on.</summary>
     public bool HasSwitches { get; init; }
 
     private static Swarm WithFencing(Swarm swarm, ulong seed, bool? fences)
@@ -25,7 +25,7 @@ public sealed partial record Swarm
         var nodes = swarm.World.Nodes > 4 && random.Chance(0.5) ? 4 : swarm.World.Nodes;
         var (haveDevices, haveWatchdogs) = random.Next(5) switch { 0 => (0, 0.9), 1 or 2 => (1.0, 0), 3 => (1.0, 0.9), _ => (0.6, 0.5) };
         var offWithin = TimeSpan.FromSeconds(random.LogBetween(2, 5));
-        var least = offWithin + swarm.World.Token + swarm.World.Consensus - swarm.World.LinkDown;   // as config check asks for
+        var least = offWithin + swarm.World.Token + swarm.World.Consensus - swarm.World.LinkDown;   // the minimum delay that the configuration check requires
         return swarm with
         {
             World = swarm.World with
@@ -46,13 +46,13 @@ public sealed partial record Swarm
                 },
             },
             Kinds = [.. swarm.Kinds, StepKind.PowerLoss, StepKind.Partition, StepKind.Partition, .. OfPower.Where(_ => random.Chance(0.6))],
-            FaultEvery = random.Chance(0.5) ? (long)random.LogBetween(5e9, 20e9) : swarm.FaultEvery,   // some histories have to go on for long before they are bad
+            FaultEvery = random.Chance(0.5) ? (long)random.LogBetween(5e9, 20e9) : swarm.FaultEvery,   // some failures appear only after a long time without further faults
             MoveEvery = random.Chance(0.5) ? (long)random.LogBetween(3e9, 30e9) : null,
             HasSwitches = random.Chance(0.4),
         };
     }
 
-    /// <summary>Operators move what must never run twice, and have machines switched off and on.</summary>
+    /// <summary>Schedules operator commands that move an exclusive resource, and that power hosts off and on.</summary>
     internal void ScheduleMoves(World world, ulong seed)
     {
         if (MoveEvery is not { } every) return;
@@ -68,6 +68,6 @@ public sealed partial record Swarm
         }
     }
 
-    /// <summary>Of a pair in mode two-node that is cut each side has turns of its own, by its own clock: these are as good as quartz.</summary>
+    /// <summary>Whether clocks may drift heavily. In two-node mode with fencing, each partition times its fencing turns by its own clock, which requires quartz accuracy.</summary>
     private bool MayHaveWildClocks => World.Power is null || Pair != PairKind.TwoNode;
 }

@@ -3,25 +3,25 @@ using Membership.Virtual;
 
 namespace Membership.Simulation;
 
-/// <content>Administrators change the configuration file: who is in the cluster, by which rules and times. They copy it to some machines at once, to others later, and some daemons read it while running, others at their next start.</content>
+/// <content>Simulates administrators who change the nodes, quorum settings and timeouts in the configuration file. The file reaches some nodes at once and others later. Some daemons reload it, and others read it at their next start.</content>
 public sealed partial record Swarm
 {
     private static readonly TimeSpan CopiedWithin = TimeSpan.FromSeconds(8);
 
-    /// <summary>Mean time between two new files, in nanoseconds; null: there is one for all.</summary>
+    /// <summary>The mean time between configuration file changes, in nanoseconds. Null if the file never changes.</summary>
     public long? FileChangeEvery { get; init; }
 
-    /// <summary>Who loses its disk forgets who counts: the files of such nodes could make a second cluster (docs/operating/quorum.md), so none does here.</summary>
+    /// <summary>Adds configuration changes to some runs, and removes disk loss from those without keepers. A node that loses its disk forgets the voter set, so the files of such nodes could form a second cluster (docs/operating/quorum.md).</summary>
     private static Swarm WithFiles(Swarm swarm, ulong seed)
     {
         var random = new SeededRandom(seed).Fork(15);
         if (!random.Chance(0.4) || swarm.KeepsFiles) return swarm;
-        if (swarm.World.Keepers is not null) return swarm with { FileChangeEvery = (long)random.LogBetween(2e9, 30e9) };   // there a new disk comes with the present file
+        if (swarm.World.Keepers is not null) return swarm with { FileChangeEvery = (long)random.LogBetween(2e9, 30e9) };   // in these runs, a new disk comes with the current file
         StepKind[] kinds = [.. swarm.Kinds.Where(kind => kind is not StepKind.CrashWithoutDisk)];
         return swarm with { FileChangeEvery = (long)random.LogBetween(2e9, 30e9), Kinds = kinds.Length > 0 ? kinds : [StepKind.Crash] };
     }
 
-    /// <summary>Puts new files in place until the faults end.</summary>
+    /// <summary>Schedules the installation of new configuration files until the faults end.</summary>
     internal void ScheduleFiles(World world, ulong seed)
     {
         if (FileChangeEvery is not { } every) return;
@@ -41,21 +41,21 @@ public sealed partial record Swarm
         }
     }
 
-    /// <summary>All machines have one file again, that of the beginning.</summary>
+    /// <summary>Restores the initial configuration file on all nodes.</summary>
     internal void EndFiles(World world)
     {
         if (FileChangeEvery is null) return;
         foreach (var host in world.Hosts) host.ReadFile(world.FileOf(host.Id));
     }
 
-    /// <summary>The first machine is in every file: without it strangers could make a cluster of that name.</summary>
+    /// <summary>Generates a random configuration. It always includes the first node, because otherwise unrelated nodes could form a cluster with the same name.</summary>
     private static QuorumOptions DrawFile(World world, SeededRandom random)
     {
         var first = world.FileOf(world.Nodes[0]);
         var voters = random.Chance(0.4) ? first.Voters : [.. first.Voters.Where((_, place) => place == 0 || random.Chance(0.6))];
         if (voters.All(voter => voter.Votes == 0)) voters = [.. voters.Select(voter => voter with { Votes = 1 })];
         var file = first with { Voters = voters, TieBreakerNodes = [.. first.TieBreakerNodes.Where(node => voters.Any(voter => voter.Node == node))], WaitForAll = random.Chance(0.2) };
-        if (file.Mode == QuorumMode.TwoNode && voters.Count != 2) file = file with { Mode = QuorumMode.Majority };   // as the check of a configuration asks for
+        if (file.Mode == QuorumMode.TwoNode && voters.Count != 2) file = file with { Mode = QuorumMode.Majority };   // the configuration check requires this
         if (random.Chance(0.7)) return file;
         return random.Chance(0.5)
             ? file with { Lease = TimeSpan.FromMilliseconds(550), LinkDown = TimeSpan.FromMilliseconds(150) }

@@ -5,25 +5,25 @@ using Membership.Virtual;
 
 namespace Membership.Simulation;
 
-/// <content>Runs in which keepers and programs are slow, freeze and die, and some resources must never run twice.</content>
+/// <content>Settings for runs with keeper faults (<c>--owners</c>): keepers and services are slow, freeze and die, and some resources are exclusive.</content>
 public sealed partial record Swarm
 {
-    /// <summary>Of runs whose shape does not say it.</summary>
+    /// <summary>The share of runs that have keeper faults, if the run options leave it to the seed.</summary>
     private const double OwnersShare = 0.2;
 
-    /// <summary>Of runs with owners.</summary>
+    /// <summary>The share of runs with keeper faults that use a two-node cluster.</summary>
     private const double PairShare = 0.4;
 
-    /// <summary>Two machines, and how they decide; null: there are others, or they go by a majority.</summary>
+    /// <summary>How a two-node cluster decides on quorum. Null if the cluster has another size or uses a plain majority.</summary>
     public PairKind? Pair { get; init; }
 
     private static StepKind[] OfOwners => [StepKind.DaemonRestart, StepKind.OrderlyRestart, StepKind.KeeperFreeze, StepKind.KeeperDeath, StepKind.PowerLoss];
     private static StepKind[] OfWitness => [StepKind.WitnessHang, StepKind.WitnessCut, StepKind.WitnessRestart];
 
-    /// <summary>Nobody changes files: where a cut pair leaves mode two-node, a restart as they meet again still finds what is to be mended. Only runs with owners that are asked for have that.</summary>
+    /// <summary>Whether configuration changes are disabled. They expose a known defect: a partitioned pair leaves two-node mode, and a node restarts as the partitions merge. Only runs with an explicit <c>--owners</c> include that case.</summary>
     public bool KeepsFiles { get; init; }
 
-    /// <summary>Mean time between two looks of operators for machines that they can truly call down, in nanoseconds; null: nobody looks.</summary>
+    /// <summary>The mean time between an operator's checks for hosts that can correctly be confirmed down, in nanoseconds. Null if there are no such checks.</summary>
     public long? TrueWordEvery { get; init; }
 
     private static Swarm WithOwners(Swarm swarm, ulong seed, bool? owns, bool isNeeded)
@@ -63,7 +63,7 @@ public sealed partial record Swarm
         };
     }
 
-    /// <summary>What a pair goes by, beside what was drawn for any cluster.</summary>
+    /// <summary>Returns the quorum options of a two-node cluster, based on the options generated for a cluster of any size.</summary>
     private static QuorumOptions OfPair(QuorumOptions drawn, PairKind pair)
     {
         var plain = new QuorumOptions { Self = drawn.Self, Voters = [.. drawn.Voters.Select(static voter => voter with { Votes = 1 })], WaitForAll = drawn.WaitForAll, StartWait = drawn.StartWait };
@@ -92,7 +92,7 @@ public sealed partial record Swarm
         NodeId Any() => new((ushort)random.Between(1, nodes));
     }
 
-    /// <summary>Operators look for machines that are off, and say so at nodes that are awake: always the truth.</summary>
+    /// <summary>Schedules operators who look for powered-off hosts and confirm them down on running nodes. These confirmations are always correct.</summary>
     internal void ScheduleTrueWords(World world, ulong seed)
     {
         if (TrueWordEvery is not { } every) return;
@@ -108,12 +108,12 @@ public sealed partial record Swarm
     }
 }
 
-/// <summary>How two machines decide who goes on without the other.</summary>
+/// <summary>How a two-node cluster decides which node continues without the other.</summary>
 public enum PairKind
 {
-    /// <summary>Both do.</summary>
+    /// <summary>Two-node mode: both nodes keep quorum.</summary>
     TwoNode,
 
-    /// <summary>A witness on a third site says it.</summary>
+    /// <summary>A witness on a third site decides which node keeps quorum.</summary>
     WithWitness,
 }

@@ -4,28 +4,27 @@ using Membership.Virtual;
 
 namespace Membership.Simulation;
 
-/// <content>How quorum is decided in a run, and what operators do about it.</content>
+/// <content>The quorum settings of a run, and the operator commands that change them.</content>
 public sealed partial record Swarm
 {
     private const int VotesAsked = 3;
 
-    /// <summary>Mean time between two changes that operators ask for, in nanoseconds; null: none do.</summary>
+    /// <summary>The mean time between quorum changes requested by operators, in nanoseconds. Null if there are none.</summary>
     public long? QuorumChangeEvery { get; init; }
 
-    /// <summary>I29 holds in every instant for a majority of fixed votes; where votes change, a node that does not yet know that it was left behind may
-    /// still call itself quorate beside those who went on (docs/operating/quorum.md).</summary>
+    /// <summary>Whether at most one partition is quorate at any instant (I29). This holds for a majority of fixed votes. If votes change, a node that has not yet noticed its exclusion may still consider itself quorate alongside the new partition (docs/operating/quorum.md).</summary>
     public bool HasOneQuorateSide => QuorumChangeEvery is null && FileChangeEvery is null && World.Quorum is null or { Mode: QuorumMode.Majority, AllowDownscale: false, TieBreaker: TieBreakerKind.None, Witness: WitnessAlgorithm.None };
 
-    /// <summary>I31 holds whatever votes do, but for a node that lost the disk on which its changed votes were (docs/operating/quorum.md).</summary>
+    /// <summary>Whether the exclusive times of partitions never overlap (I31). This holds however votes change, unless a node loses the disk that stored its changed votes (docs/operating/quorum.md).</summary>
     public bool HasExclusiveTimes => HasOneQuorateSide || !Kinds.Contains(StepKind.CrashWithoutDisk) || (World.Keepers is not null && QuorumChangeEvery is null);
 
-    /// <summary>Clocks drift as far as leases allow for (QuorumOptions.ClockMargin), not as quartz does.</summary>
+    /// <summary>Whether clocks drift as much as leases tolerate (QuorumOptions.ClockMargin), which is far more than quartz clocks do.</summary>
     public bool HasWildClocks { get; init; }
 
-    /// <summary>Two clocks of which one is fast and one slow by this differ by almost a fifth.</summary>
+    /// <summary>The heavy clock drift, in parts per million. One clock this fast and one this slow differ by almost 20 %.</summary>
     private const int WildDriftPpm = 90_000;
 
-    /// <summary>The drift of a clock in millionths, from that of a quartz.</summary>
+    /// <summary>Returns a clock's drift in parts per million: the given quartz drift, or the heavy drift in the same direction.</summary>
     public long DriftOf(long quartzPpm) => HasWildClocks ? Math.Sign(quartzPpm) * WildDriftPpm : quartzPpm;
 
     private static Swarm WithQuorum(Swarm swarm, ulong seed)
@@ -57,7 +56,7 @@ public sealed partial record Swarm
         };
     }
 
-    /// <summary>Operators set votes at nodes that are awake, until the faults end.</summary>
+    /// <summary>Schedules operator commands that change votes on running nodes, until the faults end.</summary>
     internal void ScheduleQuorumChanges(World world, ulong seed)
     {
         if (QuorumChangeEvery is not { } every) return;
@@ -73,7 +72,7 @@ public sealed partial record Swarm
         }
     }
 
-    // Lowering expected votes without quorum is an operator's word that the others do not run, and here they do.
+    // By lowering expected votes without quorum, an operator asserts that the other nodes are down. In this simulation they are running, so that command is skipped.
     private static void AskForChange(Host host, QuorumChange change)
     {
         if (change is QuorumChange.SetVotes || host.Node is { Quorum.IsQuorate: true }) host.ChangeQuorum(change);

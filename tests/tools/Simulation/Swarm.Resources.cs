@@ -4,10 +4,10 @@ using Membership.Virtual;
 
 namespace Membership.Simulation;
 
-/// <content>What the cluster of a run keeps alive for its users, and what operators do about it.</content>
+/// <content>The resources that a simulated cluster manages, and the operator commands that act on them.</content>
 public sealed partial record Swarm
 {
-    /// <summary>Mean time between two words of operators about resources, in nanoseconds; null: none are said.</summary>
+    /// <summary>The mean time between operator commands for resources, in nanoseconds. Null if there are none.</summary>
     public long? OperatorEvery { get; init; }
 
     private static Swarm WithResources(Swarm swarm, ulong seed)
@@ -32,7 +32,7 @@ public sealed partial record Swarm
         NodeId Any() => new((ushort)random.Between(1, nodes + 1));
     }
 
-    /// <summary>Operators speak at nodes that are awake, until the faults end.</summary>
+    /// <summary>Schedules operator commands on running nodes, until the faults end.</summary>
     internal void ScheduleOperators(World world, ulong seed)
     {
         if (OperatorEvery is not { } every) return;
@@ -45,7 +45,7 @@ public sealed partial record Swarm
         }
     }
 
-    /// <summary>Every resource should run again.</summary>
+    /// <summary>Reverts the operators' standby and stop commands, so that every resource should run again.</summary>
     internal void TakeBackWords(World world)
     {
         if (OperatorEvery is null) return;

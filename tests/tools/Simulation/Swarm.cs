@@ -3,52 +3,52 @@ using Membership.Virtual;
 
 namespace Membership.Simulation;
 
-/// <summary>What one run is like. Drawn from its seed: most runs have a few kinds of trouble, not all of them (swarm testing).</summary>
+/// <summary>The settings of one simulation run, generated from its seed. Most runs enable only a few kinds of faults, not all of them (swarm testing).</summary>
 public sealed partial record Swarm
 {
-    /// <summary>Faults stop here at the latest; then the cluster has to come together.</summary>
+    /// <summary>The virtual time by which all faults end. The cluster must then converge.</summary>
     public static readonly TimeSpan FaultyTime = TimeSpan.FromSeconds(70);
 
     public required WorldOptions World { get; init; }
 
     public required NetworkOptions Network { get; init; }
 
-    /// <summary>The faults that this run uses.</summary>
+    /// <summary>The kinds of faults that this run injects.</summary>
     public required IReadOnlyList<StepKind> Kinds { get; init; }
 
     /// <summary>Mean time between two faults, in nanoseconds.</summary>
     public required long FaultEvery { get; init; }
 
-    /// <summary>Messages a second, over all nodes.</summary>
+    /// <summary>The number of messages per second, summed over all nodes.</summary>
     public required double Rate { get; init; }
 
     public required double SafeShare { get; init; }
 
-    /// <summary>Share of messages of several frames, to 200 KB.</summary>
+    /// <summary>The share of messages that span several frames, with a size of up to 200 KB.</summary>
     public required double LargeShare { get; init; }
 
-    /// <summary>Sessions at a time on each node.</summary>
+    /// <summary>The number of concurrent client sessions on each node.</summary>
     public const int Sessions = Host.Sessions;
 
-    /// <summary>Groups they share.</summary>
+    /// <summary>The number of process groups that the sessions share.</summary>
     public const int Groups = 4;
 
-    /// <summary>What sessions do, a second, over all nodes.</summary>
+    /// <summary>The number of session actions per second, summed over all nodes.</summary>
     public required double GroupRate { get; init; }
 
-    /// <summary>Programs on each node that use locks.</summary>
+    /// <summary>The number of lock clients on each node.</summary>
     public required int LockPrograms { get; init; }
 
-    /// <summary>Those programs go from node to node.</summary>
+    /// <summary>Whether lock clients migrate between nodes.</summary>
     public required bool LocksMove { get; init; }
 
     public required bool HasDrift { get; init; }
 
-    /// <summary>Real AES-GCM instead of the keyed hash.</summary>
+    /// <summary>Whether the run uses real AES-GCM instead of the keyed hash.</summary>
     public required bool HasRealCipher { get; init; }
 
-    /// <param name="seed">Whatever is drawn follows from it.</param>
-    /// <param name="shape">What is not drawn.</param>
+    /// <param name="seed">The seed that determines all random settings.</param>
+    /// <param name="shape">The settings that the caller fixes.</param>
     public static Swarm Draw(ulong seed, Shape shape)
     {
         var nodes = shape.Nodes;
@@ -102,11 +102,11 @@ public sealed partial record Swarm
         return kinds.Count > 0 ? kinds : [Timed[random.Next(Timed.Length)]];
     }
 
-    /// <summary>Faults that come at a time of their own.</summary>
+    /// <summary>The general faults that start at a scheduled time, as opposed to being triggered by an event.</summary>
     private static readonly StepKind[] Timed =
         [.. Plan.Faults.Where(kind => kind is not (StepKind.CutAtInstall or StepKind.LastFramesLost or StepKind.LossWhileBehind) && !OfOwners.Contains(kind) && !OfWitness.Contains(kind) && !OfPower.Contains(kind))];
 
-    /// <summary>Some runs meet every recovery with the next fault while some members are through and others are not, and leave gaps behind by what reached nobody.</summary>
+    /// <summary>Adds faults that disrupt recovery to some runs. They strike when only some members have installed a view, and they leave gaps by losing frames that reached no node.</summary>
     private static List<StepKind> WithCutAtInstall(List<StepKind> kinds, SeededRandom random)
     {
         if (!random.Chance(0.2)) return kinds;

@@ -4,17 +4,17 @@ using Membership.Virtual;
 
 namespace Membership.Fuzz.Engine;
 
-/// <summary>What a target did wrong, and the input that shows it.</summary>
-/// <param name="Kind">crash, allocation or hang.</param>
-/// <param name="Text">What happened.</param>
-/// <param name="Input">Shrunk where the target has no state.</param>
-/// <param name="Block">The block of executions that led to it: a target with state needs all of it.</param>
+/// <summary>A failure of a fuzz target, with the input that reproduces it.</summary>
+/// <param name="Kind">The kind of failure: crash, allocation or hang.</param>
+/// <param name="Text">A description of the failure.</param>
+/// <param name="Input">The failing input. It is minimized if the target is stateless.</param>
+/// <param name="Block">The block of executions in which the failure occurred. A stateful target needs the whole block to reproduce it.</param>
 internal sealed record Failure(string Target, string Kind, string Text, byte[] Input, long Block);
 
-/// <summary>What a campaign against one target found.</summary>
+/// <summary>The result of a fuzzing campaign against one target.</summary>
 internal sealed class TargetResult(Target target)
 {
-    /// <summary>Each reason has to be met so often, or the campaign says nothing about it.</summary>
+    /// <summary>The minimum number of times that each expected outcome must be reached. Below that, the campaign is void (inconclusive).</summary>
     public const int HitsMin = 100;
 
     public string Name { get; } = target.Name;
@@ -25,22 +25,22 @@ internal sealed class TargetResult(Target target)
 
     public long Executions { get; set; }
 
-    /// <summary>Of the whole process while this target ran.</summary>
+    /// <summary>The CPU time that the whole process used while this target ran.</summary>
     public TimeSpan Processor { get; set; }
 
     public TimeSpan Elapsed { get; set; }
 
-    /// <summary>Most that one run allocated, bytes.</summary>
+    /// <summary>The largest allocation by a single execution, in bytes.</summary>
     public long AllocatedMax { get; set; }
 
     public List<Failure> Failures { get; } = [];
 
     public int RateMin { get; } = target.RateMin;
 
-    /// <summary>Executions per second of processor time.</summary>
+    /// <summary>The number of executions per second of CPU time.</summary>
     public double Rate => Executions / Math.Max(Processor.TotalSeconds, 1e-6);
 
-    /// <summary>Reasons met too rarely.</summary>
+    /// <summary>The expected outcomes that were reached fewer than <see cref="HitsMin"/> times.</summary>
     public IEnumerable<string> Rare => Reasons.Where((_, reason) => Hits[reason] < HitsMin);
 
     public bool IsVoid => Rare.Any();
@@ -48,22 +48,22 @@ internal sealed class TargetResult(Target target)
     public bool IsWell => Failures.Count == 0 && !IsVoid;
 }
 
-/// <summary>Runs one target in blocks of executions on several threads. What happens in a block depends on seed and block number alone.</summary>
-/// <param name="make">A new instance of the target: one for each thread.</param>
-/// <param name="seed">Of all inputs.</param>
-/// <param name="jobs">Threads.</param>
-/// <param name="kept">Inputs beside the target's own seeds.</param>
-/// <param name="hangLimit">A run that takes longer is a hang; null: <see cref="HangLimitDefault"/>.</param>
-/// <param name="clock">Measures how long a run takes; null: the system's.</param>
+/// <summary>Fuzzes one target on several threads, in blocks of executions. A block is determined entirely by the seed and the block number.</summary>
+/// <param name="make">Creates an instance of the target. Each thread gets its own.</param>
+/// <param name="seed">The random seed from which all inputs are generated.</param>
+/// <param name="jobs">The number of threads.</param>
+/// <param name="kept">Corpus inputs to use in addition to the target's own seed inputs.</param>
+/// <param name="hangLimit">An execution that takes longer than this counts as a hang. Null selects <see cref="HangLimitDefault"/>.</param>
+/// <param name="clock">Measures the duration of an execution. Null selects the system clock.</param>
 internal sealed class Campaign(Func<Target> make, ulong seed, int jobs, IReadOnlyList<Seed> kept, TimeSpan? hangLimit = null, TimeProvider? clock = null)
 {
-    /// <summary>Executions of a block: a target with state begins anew with each.</summary>
+    /// <summary>The number of executions in a block. A stateful target is reset at the start of each block.</summary>
     public const int BlockExecutions = 2048;
 
-    /// <summary>Failures told of one target; a broken parser would fill the disk.</summary>
+    /// <summary>The maximum number of failures reported per target. Without a limit, a broken parser would fill the disk.</summary>
     public const int FailuresMax = 5;
 
-    /// <summary>A run that takes longer is a hang, unless a campaign says otherwise.</summary>
+    /// <summary>The default time after which an execution counts as a hang.</summary>
     public static readonly TimeSpan HangLimitDefault = TimeSpan.FromSeconds(20);
 
     private const int DeadlineEvery = 64;
@@ -78,7 +78,7 @@ internal sealed class Campaign(Func<Target> make, ulong seed, int jobs, IReadOnl
     private long _taken;
     private bool _stop;
 
-    /// <summary>Runs until so many executions are done or the time is over.</summary>
+    /// <summary>Runs until the given number of executions is complete or the time limit is reached.</summary>
     public TargetResult Run(long executions, TimeSpan? time)
     {
         var result = new TargetResult(make());
@@ -100,17 +100,17 @@ internal sealed class Campaign(Func<Target> make, ulong seed, int jobs, IReadOnl
         return result;
     }
 
-    /// <summary>Runs one block again.</summary>
+    /// <summary>Replays one block of executions.</summary>
     public TargetResult RunBlock(long block)
     {
         (_nextBlock, _taken) = (block, 0);
         return Run(BlockExecutions, null);
     }
 
-    // The thread cannot be stopped; the program ends soon.
+    // The hung thread cannot be stopped. It is left running, because the process exits soon.
     private TargetResult Hung(TargetResult result, long number, byte[] input)
     {
-        result.Failures.Add(new Failure(result.Name, "hang", string.Create(CultureInfo.InvariantCulture, $"has not ended after {_hangLimit.TotalSeconds} s"), input, number / BlockExecutions));
+        result.Failures.Add(new Failure(result.Name, "hang", string.Create(CultureInfo.InvariantCulture, $"did not finish within {_hangLimit.TotalSeconds} s"), input, number / BlockExecutions));
         return result;
     }
 
@@ -135,7 +135,7 @@ internal sealed class Campaign(Func<Target> make, ulong seed, int jobs, IReadOnl
         }
     }
 
-    /// <summary>One thread with its own instance of the target.</summary>
+    /// <summary>A fuzzing thread with its own instance of the target.</summary>
     private sealed class Worker
     {
         private readonly Campaign _campaign;
@@ -159,16 +159,16 @@ internal sealed class Campaign(Func<Target> make, ulong seed, int jobs, IReadOnl
             foreach (var bytes in corpus) _judge.WarmUp(bytes);
         }
 
-        /// <summary>Number and input of the execution that has been going on for longer than the limit; null when there is none. Any thread.</summary>
+        /// <summary>The number and input of the current execution if it has exceeded the hang limit, otherwise null. May be read from any thread.</summary>
         public (long Number, byte[] Input)? Hanging
         {
             get
             {
                 if (Volatile.Read(ref _startedAt) is not (var at and not 0) || _campaign._clock.GetElapsedTime(at) <= _campaign._hangLimit) return null;
 
-                // What hangs does not change its input: it stands in the mutator's buffer as it was given, also where a target's state went into it.
+                // A hung execution does not modify its input, so the mutator's buffer still holds it, including any repairs based on the target's state.
                 (long Number, byte[] Input) hanging = (Volatile.Read(ref _number), _mutator.Current.ToArray());
-                return Volatile.Read(ref _startedAt) == at ? hanging : null;   // else it has just ended
+                return Volatile.Read(ref _startedAt) == at ? hanging : null;   // a changed start time means that the execution has just finished
             }
         }
 
@@ -178,7 +178,7 @@ internal sealed class Campaign(Func<Target> make, ulong seed, int jobs, IReadOnl
             _thread.Start();
         }
 
-        public bool Join(TimeSpan time) => _thread!.Join(time); // started before
+        public bool Join(TimeSpan time) => _thread!.Join(time); // not null: Start is always called first
 
         public void AddTo(TargetResult result)
         {
@@ -196,7 +196,7 @@ internal sealed class Campaign(Func<Target> make, ulong seed, int jobs, IReadOnl
                 for (var number = 0; number < count; number++)
                 {
                     if (number % DeadlineEvery == 0 && time is { } limit && watch.Elapsed > limit) return;
-                    if (!RunOne(block, number)) break; // a target with state begins anew
+                    if (!RunOne(block, number)) break; // skip the rest of the block, so that a stateful target is reset
                 }
             }
         }

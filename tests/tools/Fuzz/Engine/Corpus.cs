@@ -3,15 +3,15 @@ using System.Text;
 
 namespace Membership.Fuzz.Engine;
 
-/// <summary>The kept inputs of each target: <c>corpus/TARGET/NAME.hex</c> (bytes in hex, comments behind <c>#</c>) or, of text, <c>NAME.txt</c> as it is.</summary>
+/// <summary>The stored inputs of each fuzz target. Binary inputs are in <c>corpus/TARGET/NAME.hex</c> (hex digits; <c>#</c> starts a comment). Text inputs are stored verbatim in <c>NAME.txt</c>.</summary>
 internal static class Corpus
 {
     private const int HexPerLine = 48;
 
-    /// <summary>Beside the program.</summary>
+    /// <summary>The corpus directory, which is next to the executable.</summary>
     public static string Directory { get; } = Path.Combine(AppContext.BaseDirectory, "corpus");
 
-    /// <summary>All kept inputs of a target, by name.</summary>
+    /// <summary>Reads all stored inputs of a target, sorted by name.</summary>
     public static IReadOnlyList<Seed> Read(string target)
     {
         var folder = Path.Combine(Directory, target);
@@ -19,10 +19,10 @@ internal static class Corpus
         return [.. System.IO.Directory.GetFiles(folder).Order(StringComparer.Ordinal).Select(file => new Seed(Path.GetFileNameWithoutExtension(file), ReadFile(file)))];
     }
 
-    /// <summary>The bytes of one file.</summary>
+    /// <summary>Reads one input file, and decodes it if it is a .hex file.</summary>
     public static byte[] ReadFile(string file) => file.EndsWith(".hex", StringComparison.Ordinal) ? FromHex(File.ReadAllLines(file)) : File.ReadAllBytes(file);
 
-    /// <summary>Writes the seeds of a target that are not there yet.</summary>
+    /// <summary>Writes a target's seed inputs as corpus files, overwriting existing ones. Returns the number of files written.</summary>
     public static int Write(string root, Target target)
     {
         if (!target.KeepsSeeds) return 0;
@@ -41,7 +41,7 @@ internal static class Corpus
         return written;
     }
 
-    /// <summary>Bytes as a corpus file has them.</summary>
+    /// <summary>Formats bytes as the content of a .hex corpus file.</summary>
     public static string ToHex(ReadOnlySpan<byte> bytes, string comment)
     {
         var text = new StringBuilder().Append(CultureInfo.InvariantCulture, $"# {comment} ({bytes.Length} bytes)\n");
@@ -51,7 +51,7 @@ internal static class Corpus
 
     private static byte[] FromHex(string[] lines) => Convert.FromHexString(string.Concat(lines.Select(line => line.Split('#')[0].Trim())));
 
-    // Text that a checkout or an editor would not change.
+    // True for printable ASCII with LF line endings, which neither a checkout nor an editor would alter.
     private static bool IsPlain(byte[] bytes) =>
         bytes.Length > 0 && bytes.AsSpan().IndexOfAnyExceptInRange((byte)' ', (byte)'~') is var odd && (odd < 0 || bytes.All(one => one is (byte)'\n' or >= (byte)' ' and <= (byte)'~'));
 }

@@ -1,14 +1,14 @@
 namespace Membership.Fuzz.Engine;
 
-/// <summary>Runs one input and says what it did wrong: an exception, or more memory than promised.</summary>
+/// <summary>Runs single inputs against a fuzz target, and detects exceptions and allocations above the target's memory bound.</summary>
 internal sealed class Judge(Target target)
 {
     private const int ShrinkTriesMax = 4000;
 
-    /// <summary>Most that one run allocated, bytes.</summary>
+    /// <summary>The largest allocation by a single execution, in bytes.</summary>
     public long AllocatedMax { get; private set; }
 
-    /// <summary>Loads what a first run loads. A failure shows when it is run again.</summary>
+    /// <summary>Runs an input to trigger one-time initialization. Failures are ignored here, because they recur when the input is run again.</summary>
     public void WarmUp(byte[] input)
     {
         target.Reset();
@@ -18,7 +18,7 @@ internal sealed class Judge(Target target)
         target.Reset();
     }
 
-    /// <summary>Null when all is well, else what is not.</summary>
+    /// <summary>Runs one input. Returns the kind and description of the failure, or null if the input passed.</summary>
     public (string Kind, string Text)? Run(ReadOnlySpan<byte> input, out int reason)
     {
         reason = 0;
@@ -28,7 +28,7 @@ internal sealed class Judge(Target target)
             var allocated = Measure(input, out reason);
             if (allocated <= target.AllocationMax(input.Length) || target.IsStateful) return Within(allocated, input);
 
-            // The first run through a path loads types and strings: only what is allocated again is the parser's.
+            // The first run of a code path loads types and strings. Only memory that is allocated again on a rerun is attributed to the parser.
             allocated = Math.Min(Measure(input, out reason), Measure(input, out reason));
             return Within(allocated, input);
         }
@@ -38,7 +38,7 @@ internal sealed class Judge(Target target)
         }
     }
 
-    /// <summary>A shorter input that fails alike.</summary>
+    /// <summary>Minimizes a failing input: returns a shorter one that causes the same kind of failure.</summary>
     public byte[] Shrink(ReadOnlySpan<byte> input)
     {
         var best = input.ToArray();
@@ -69,7 +69,7 @@ internal sealed class Judge(Target target)
     {
         AllocatedMax = Math.Max(AllocatedMax, allocated);
         var limit = target.AllocationMax(input.Length);
-        return allocated <= limit ? null : ("allocation", "more memory than promised");
+        return allocated <= limit ? null : ("allocation", "the parser exceeded its memory bound");
     }
 
     private static string Place(Exception crash)

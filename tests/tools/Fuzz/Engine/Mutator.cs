@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Membership.Fuzz.Engine;
 
-/// <summary>Changes inputs the way parsers break: bits, bytes, words, interesting numbers, lengths and counts, pieces moved, cut and joined, words of the format.</summary>
+/// <summary>Mutates inputs in ways that tend to break parsers. It changes bits, bytes, machine words, lengths and counts; inserts boundary values and dictionary tokens; and moves, truncates and splices ranges.</summary>
 internal sealed class Mutator(IReadOnlyList<byte[]> corpus, IReadOnlyList<byte[]> words, int lengthMax, bool isText)
 {
     private const int StepsMax = 6;
@@ -19,10 +19,10 @@ internal sealed class Mutator(IReadOnlyList<byte[]> corpus, IReadOnlyList<byte[]
     private readonly byte[] _buffer = new byte[2 * lengthMax];
     private int _length;
 
-    /// <summary>What <see cref="Next"/> returned last, with all that was repaired in it since.</summary>
+    /// <summary>The input that <see cref="Next"/> last returned, including any repairs made to it since.</summary>
     public ReadOnlySpan<byte> Current => _buffer.AsSpan(0, _length);
 
-    /// <summary>A mutated input; valid until the next call.</summary>
+    /// <summary>Returns a mutated input, which is valid until the next call.</summary>
     public Span<byte> Next(ref FuzzRandom random)
     {
         Load(random.Of(corpus));
@@ -130,7 +130,7 @@ internal sealed class Mutator(IReadOnlyList<byte[]> corpus, IReadOnlyList<byte[]
         else word.AsSpan(0, Math.Min(word.Length, _length - at)).CopyTo(_buffer.AsSpan(at));
     }
 
-    /// <summary>Finds a number that looks like the length or the count of what follows, and makes it wrong, or what follows.</summary>
+    /// <summary>Finds a number that looks like a length or count field, and either corrupts it or truncates the data that it describes.</summary>
     private void BreakLength(ref FuzzRandom random)
     {
         if (_length < 2) return;

@@ -1,62 +1,62 @@
 namespace Membership.Fuzz.Engine;
 
-/// <summary>A seed with a name that says what it is.</summary>
+/// <summary>A seed input for the fuzzer, with a descriptive name.</summary>
 internal readonly record struct Seed(string Name, byte[] Bytes);
 
-/// <summary>One parser under test. An instance belongs to one thread.</summary>
+/// <summary>A fuzz target: one parser under test. Each instance is used by a single thread.</summary>
 internal abstract class Target
 {
-    /// <summary>Part and parser, as <c>totem/token</c>; also the folder of its corpus.</summary>
+    /// <summary>The target's name as component/parser, for example <c>totem/token</c>. It is also the directory of the target's corpus.</summary>
     public abstract string Name { get; }
 
-    /// <summary>Every way a run may end, by name. A campaign in which one of them is rare says nothing, and is void.</summary>
+    /// <summary>The names of all expected outcomes of an execution. A campaign that rarely reaches one of them is void (inconclusive).</summary>
     public abstract IReadOnlyList<string> Reasons { get; }
 
-    /// <summary>What the real encoders write, and for each reason something that leads to it.</summary>
+    /// <summary>Returns the seed inputs: output of the real encoders, and an input that leads to each expected outcome.</summary>
     public abstract IEnumerable<Seed> Seeds();
 
-    /// <summary>The seeds are kept as files, and a change of the format shows there. Not those made from the proto files, which grow all the time.</summary>
+    /// <summary>Whether the seed inputs are stored as corpus files, so that a format change is detected. False for seeds generated from the proto files, which change often.</summary>
     public virtual bool KeepsSeeds => true;
 
-    /// <summary>Words and constants of the format.</summary>
+    /// <summary>The fuzzing dictionary: keywords and constants of the input format.</summary>
     public virtual IReadOnlyList<byte[]> Words => [];
 
-    /// <summary>Inputs are at most this long, bytes.</summary>
+    /// <summary>The maximum length of an input, in bytes.</summary>
     public virtual int LengthMax => 1024;
 
-    /// <summary>Text is mutated by lines and words too, and its corpus is kept as text.</summary>
+    /// <summary>Whether the input is text. Text is also mutated by lines and tokens, and its corpus is stored as text.</summary>
     public virtual bool IsText => false;
 
-    /// <summary>What one run may allocate on its thread for an input of so many bytes. Whoever promises less than 4 x input + 1 KiB says why.</summary>
+    /// <summary>Returns how many bytes one execution may allocate on its thread for an input of this length. An override that allows more than 4 x input + 1 KiB must explain why.</summary>
     public virtual long AllocationMax(int length) => (4L * length) + 1024;
 
-    /// <summary>Executions per second and core that this parser is expected to reach; 0: none are promised.</summary>
+    /// <summary>The expected minimum number of executions per second and core. 0 means that there is no expectation.</summary>
     public virtual int RateMin => 20_000;
 
-    /// <summary>Share of a campaign, in parts.</summary>
+    /// <summary>The relative weight that determines this target's share of a campaign.</summary>
     public virtual int Weight => 8;
 
-    /// <summary>Runs depend on those before; <see cref="Reset"/> goes back to the beginning.</summary>
+    /// <summary>Whether an execution depends on earlier executions. <see cref="Reset"/> restores the initial state.</summary>
     public virtual bool IsStateful => false;
 
-    /// <summary>Begins a block of executions.</summary>
+    /// <summary>Restores the initial state at the start of a block of executions.</summary>
     public virtual void Reset()
     {
     }
 
-    /// <summary>Makes a mutated input reach what lies behind a checksum or a length; called for three of four inputs.</summary>
+    /// <summary>Repairs checksums or lengths in a mutated input, so that it reaches the code behind those checks. Called for three out of four inputs.</summary>
     public virtual void Repair(Span<byte> input)
     {
     }
 
-    /// <summary>What has to happen before the next run and is not part of it.</summary>
+    /// <summary>Performs setup that the next execution needs but that must not be measured as part of it.</summary>
     public virtual void Prepare()
     {
     }
 
-    /// <summary>Parses. Returns the index of the reason; throws only what is a crash.</summary>
+    /// <summary>Parses one input and returns the index of its outcome in <see cref="Reasons"/>. Any exception counts as a crash.</summary>
     public abstract int Run(ReadOnlySpan<byte> input);
 }
 
-/// <summary>A parser promised something and did not keep it.</summary>
+/// <summary>Thrown when a parser violates a property that its fuzz target checks.</summary>
 internal sealed class BrokenPromiseException(string message) : Exception(message);

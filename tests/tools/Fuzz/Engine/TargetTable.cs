@@ -2,7 +2,7 @@ using Membership.Fuzz.Targets;
 
 namespace Membership.Fuzz.Engine;
 
-/// <summary>Every parser that takes bytes from outside.</summary>
+/// <summary>Lists the fuzz targets: one for every parser of external input.</summary>
 internal static class TargetTable
 {
     public static IReadOnlyList<Func<Target>> All { get; } =
@@ -20,9 +20,9 @@ internal static class TargetTable
         () => new HistoryFileTarget(), () => new ReplayFileTarget(), () => new ReplayStepTarget(), () => new CrmTarget(), () => new CibTarget(),
     ];
 
-    /// <summary>Names of all targets, for xunit.</summary>
+    /// <summary>The names of all targets, used as xunit theory data.</summary>
     public static IEnumerable<string> Names => All.Select(make => make().Name);
 
-    /// <summary>A new instance of the target of this name; null when there is none.</summary>
+    /// <summary>Returns the factory of the target with this name, or null if there is no such target.</summary>
     public static Func<Target>? Find(string name) => All.FirstOrDefault(make => make().Name == name);
 }

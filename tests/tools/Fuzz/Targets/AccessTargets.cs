@@ -10,29 +10,29 @@ using Membership.V1;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>Reasons that a parser tells as sentences.</summary>
+/// <summary>Classifies the error messages of parsers that report a rejection as text.</summary>
 internal static class Sentences
 {
-    /// <summary>Which of the known pieces a sentence has: a sentence that has none is one nobody counts, and whoever added it adds it here.</summary>
+    /// <summary>Returns the index of the first known fragment that an error message contains. An unknown message fails the execution, so each new message must be added to the target's list.</summary>
     public static int Find(string[] known, string sentence)
     {
         var index = Array.FindIndex(known, piece => sentence.Contains(piece, StringComparison.Ordinal));
-        return index >= 0 ? index : throw new BrokenPromiseException($"a refusal that is in no list of reasons: {sentence}");
+        return index >= 0 ? index : throw new BrokenPromiseException($"the error message matches no expected outcome: {sentence}");
     }
 }
 
-/// <summary>A node's first words to a witness.</summary>
+/// <summary>Fuzzes the hello message, the first message that a node sends to a witness.</summary>
 internal sealed class WitnessHelloTarget : Target
 {
     private static readonly string[] Texts =
-        ["the cluster is named", "the node is named", "is not 1 to 65535", "the digest is", "method ", "tie-breaker ", "the tie-breaker's nodes", "a lease of", "a settling time of"];
+        ["the cluster name is", "the node name is", "is not between 1 and 65535", "the digest is", "unknown algorithm ", "unknown tie-breaker ", "the tie-breaker's node list", "the lease of", "the settling time of"];
 
     public override string Name => "witness/hello";
 
     public override IReadOnlyList<string> Reasons { get; } =
         ["taken", "no message", "cluster", "node name", "node", "digest", "method", "tie-breaker", "tie-breaker's nodes", "lease", "settling time"];
 
-    // Google.Protobuf's reader, and the sentence that says why.
+    // Allows for Google.Protobuf's reader and for the error message.
     public override long AllocationMax(int length) => (200L * length) + (16 * 1024);
 
     public override int RateMin => 10_000;
@@ -85,12 +85,12 @@ internal sealed class WitnessHelloTarget : Target
     }
 }
 
-/// <summary>What a node tells a witness of its view.</summary>
+/// <summary>Fuzzes the report in which a node describes its view to a witness.</summary>
 internal sealed class WitnessReportTarget : Target
 {
-    private static readonly string[] Texts = ["report 0", "without a ring", "heuristics", "members are not 1", "not ascending", "itself", "representative"];
+    private static readonly string[] Texts = ["the report number is 0", "has no valid ring id", "unknown heuristics", "the member count", "not valid node ids in ascending order", "does not contain the reporting node", "representative"];
 
-    private readonly SessionHello _from = WitnessCodec.FromProto(WitnessHelloTarget.Hello(), out _)!; // a good one
+    private readonly SessionHello _from = WitnessCodec.FromProto(WitnessHelloTarget.Hello(), out _)!; // not null: this hello is valid
 
     public override string Name => "witness/report";
 
@@ -133,7 +133,7 @@ internal sealed class WitnessReportTarget : Target
     }
 }
 
-/// <summary>Entries of <c>api.roles</c>, and who they let in: lines of roles, then names a certificate says it has.</summary>
+/// <summary>Fuzzes the entries of <c>api.roles</c> and the resolution of callers' roles. Each input line is an entry, and the first lines also serve as the names in a client certificate.</summary>
 internal sealed class RoleTarget : Target
 {
     private static readonly LocalAccounts Accounts = new(["root:x:0:0:root:/:/bin/sh", "alice:x:1000:1000::/:/bin/sh"], ["root:x:0:", "ops:x:50:alice"]);
@@ -146,7 +146,7 @@ internal sealed class RoleTarget : Target
 
     public override int LengthMax => 400;
 
-    // Lines and names are strings, each entry an object, each decision a sentence.
+    // Allows for a string per line and name, an object per entry and a message per access decision.
     public override long AllocationMax(int length) => (40L * length) + (32 * 1024);
 
     public override IReadOnlyList<byte[]> Words { get; } = [.. new[] { "user:", "group:", "cert:", "others", "*", "alice", "ops", "1000", "50", "\n", "spiffe://web/a", ":" }.Select(Encoding.ASCII.GetBytes)];
@@ -167,10 +167,10 @@ internal sealed class RoleTarget : Target
         List<RoleGrant> grants = [.. lines.Select((line, i) => RoleGrant.Parse(RoleText.Grantable[i % RoleText.Grantable.Count], line, $"api.roles[{i}]")).OfType<RoleGrant>()];
         if (grants.Count == 0) return 0;
         var book = new RoleAssignments(grants, Accounts, 990);
-        if (book.ResolveRole(new Caller.Anonymous()).Role != Role.Unspecified) throw new BrokenPromiseException("a stranger has a role");
+        if (book.ResolveRole(new Caller.Anonymous()).Role != Role.Unspecified) throw new BrokenPromiseException("an anonymous caller was granted a role");
         var process = book.ResolveRole(new Caller.Process(new UnixPeer(1, 1000, 1000), [50]));
         var certificate = book.ResolveRole(new Caller.Certificate([.. lines.Take(3), "spiffe://web/a"]));
-        if (process.Role != Role.Unspecified && !grants.Exists(grant => grant.Role == process.Role && grant.Kind != Grantee.Certificate)) throw new BrokenPromiseException("a role that no entry grants");
+        if (process.Role != Role.Unspecified && !grants.Exists(grant => grant.Role == process.Role && grant.Kind != Grantee.Certificate)) throw new BrokenPromiseException("a process was given a role that no entry grants");
         return process.Role != Role.Unspecified ? 3 : certificate.Role != Role.Unspecified ? 2 : 1;
     }
 }

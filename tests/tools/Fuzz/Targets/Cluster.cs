@@ -5,7 +5,7 @@ using Membership.Totem;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>Whole nodes for a member that has the keys and says what it likes.</summary>
+/// <summary>An in-memory cluster of complete nodes, for fuzzing with arbitrary packets from an authenticated member.</summary>
 internal sealed class Cluster : IdealCluster<Cluster.Host>, IDisposable
 {
     private readonly bool _isSealedForReal;
@@ -20,10 +20,10 @@ internal sealed class Cluster : IdealCluster<Cluster.Host>, IDisposable
 
     public static LinkId A { get; } = new(0);
 
-    /// <summary>Datagrams to the first node, where somebody wants them.</summary>
+    /// <summary>If not null, collects the datagrams sent to the first node.</summary>
     public List<byte[]>? Recording { get; set; }
 
-    /// <summary>Two nodes with a common view, for targets behind the seal.</summary>
+    /// <summary>Creates two nodes with a common view, for targets that fuzz the code behind decryption.</summary>
     public static Cluster FormedPair()
     {
         var pair = new Cluster(2, isSealedForReal: false);
@@ -41,12 +41,12 @@ internal sealed class Cluster : IdealCluster<Cluster.Host>, IDisposable
 
     public void Dispose() => End();
 
-    /// <summary>Hosts one node, and counts what it refuses.</summary>
+    /// <summary>Hosts one node and counts the malformed packets that it rejects.</summary>
     internal sealed class Host : IdealHost, INodeObserver
     {
         public Host(Cluster cluster, int position) : base(cluster, cluster.Table[position], cluster.Table)
         {
-            Boot = Boot with { High = 77 };   // as in the kept inputs
+            Boot = Boot with { High = 77 };   // must match the stored corpus inputs
             var links = new LinkOptions { ClusterName = "fuzz", Nodes = Table, Self = Id, Keys = [Key], ConfigurationDigest = 42 };
             Build(links, new TotemOptions { Nodes = Table, Self = Id, WindowFrames = 1024 }, Table, cluster.Ciphers(), position);
         }
@@ -60,7 +60,7 @@ internal sealed class Cluster : IdealCluster<Cluster.Host>, IDisposable
     }
 }
 
-/// <summary>Has the key and the boot of node 2, and seals what it likes for node 1.</summary>
+/// <summary>Impersonates node 2 with its key and incarnation, and encrypts arbitrary bodies for node 1.</summary>
 internal sealed class Forger : IDisposable
 {
     private static readonly NodeId Sender = new(2);
@@ -80,7 +80,7 @@ internal sealed class Forger : IDisposable
         _handshake = _ring.HandshakeCipher(0);
     }
 
-    /// <summary>A datagram with this body; valid until the next call.</summary>
+    /// <summary>Returns an encrypted datagram with this body, which is valid until the next call.</summary>
     public ReadOnlySpan<byte> Seal(ReadOnlySpan<byte> body, bool isHandshake = false)
     {
         var datagram = _datagram.AsSpan(0, WireHeader.Overhead + body.Length);
@@ -99,7 +99,7 @@ internal sealed class Forger : IDisposable
     }
 }
 
-/// <summary>Seals nothing: the tag is a sum. For targets behind the seal, where only the body counts.</summary>
+/// <summary>A fake cipher suite that does not encrypt and uses a key byte as the tag. For targets that fuzz the code behind decryption, where only the body matters.</summary>
 internal sealed class PlainSuite : ICipherSuite
 {
     public ICipher Create(ReadOnlySpan<byte> key) => new Cipher(key[0]);

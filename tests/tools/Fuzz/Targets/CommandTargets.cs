@@ -12,7 +12,7 @@ using Membership.Fuzz.Engine;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>Values with units in the configuration. First byte: duration, size, address and port, address.</summary>
+/// <summary>Fuzzes configuration values with units. The first byte selects the parser: duration, size, address with port, or address.</summary>
 internal sealed class UnitsTarget : Target
 {
     public override string Name => "configuration/units";
@@ -23,7 +23,7 @@ internal sealed class UnitsTarget : Target
 
     public override int LengthMax => 128;
 
-    // A letter is two bytes in a string, and addresses are objects.
+    // Each character takes two bytes in a string, and each address is an object.
     public override long AllocationMax(int length) => (64L * length) + 4096;
 
     public override IReadOnlyList<byte[]> Words { get; } = [.. new[] { "us", "ms", "s", "m", "h", "B", "KiB", "MiB", "GiB", ".", "0", "9223372036854775807", "79228162514264337593543950335", "[", "]", ":", "%eth0", "::", "fd00::1" }.Select(Encoding.ASCII.GetBytes)];
@@ -45,17 +45,17 @@ internal sealed class UnitsTarget : Target
         {
             case 0:
                 if (!Units.TryParseDuration(text, out var duration)) return 1;
-                return Units.TryParseDuration(Units.Format(duration), out var again) && again == duration ? 0 : throw new BrokenPromiseException("a duration is written otherwise than it is read");
+                return Units.TryParseDuration(Units.Format(duration), out var again) && again == duration ? 0 : throw new BrokenPromiseException("a duration does not round-trip");
             case 1:
                 if (!Units.TryParseSize(text, out var size)) return 3;
-                return Units.TryParseSize(Units.Format(size), out var same) && same == size ? 2 : throw new BrokenPromiseException("a size is written otherwise than it is read");
+                return Units.TryParseSize(Units.Format(size), out var same) && same == size ? 2 : throw new BrokenPromiseException("a size does not round-trip");
             case 2: return Units.TryParseEndPoint(text, out _) ? 4 : 5;
             default: return ForeignAddress.Parse(text) is null ? 7 : 6;
         }
     }
 }
 
-/// <summary>Values of mbr's options. First byte: duration, size, list of nodes.</summary>
+/// <summary>Fuzzes the values of mbr's options. The first byte selects the parser: duration, size or node list.</summary>
 internal sealed class DurationTarget : Target
 {
     public override string Name => "cli/values";
@@ -66,7 +66,7 @@ internal sealed class DurationTarget : Target
 
     public override int LengthMax => 256;
 
-    // What is wrong is told as an exception with value and remedy.
+    // An invalid value is reported by an exception that contains the value and a remedy.
     public override long AllocationMax(int length) => (64L * length) + (64 * 1024);
 
     public override int RateMin => 5_000;
@@ -93,12 +93,12 @@ internal sealed class DurationTarget : Target
                 case 0:
                     if (!Durations.TryParse(text, out var duration)) return 1;
                     _ = Durations.Format(duration);
-                    return duration >= TimeSpan.Zero ? 0 : throw new BrokenPromiseException("a duration below zero");
+                    return duration >= TimeSpan.Zero ? 0 : throw new BrokenPromiseException("a negative duration was accepted");
                 case 1:
                     var size = OptionValues.ParseSize("--size", text, 0, 1 << 20);
-                    return size is >= 0 and <= 1 << 20 ? 2 : throw new BrokenPromiseException("a size beyond its limits");
+                    return size is >= 0 and <= 1 << 20 ? 2 : throw new BrokenPromiseException("a size outside its limits was accepted");
                 default:
-                    return ConfigInitCommand.Parse(text).Count > 0 ? 4 : throw new BrokenPromiseException("a list without nodes");
+                    return ConfigInitCommand.Parse(text).Count > 0 ? 4 : throw new BrokenPromiseException("an empty node list was accepted");
             }
         }
         catch (CliException)
@@ -108,7 +108,7 @@ internal sealed class DurationTarget : Target
     }
 }
 
-/// <summary>The command line of membershipd; arguments are lines.</summary>
+/// <summary>Fuzzes the command line of membershipd. Each input line is one argument.</summary>
 internal sealed class DaemonArgumentsTarget : Target
 {
     public override string Name => "daemon/arguments";
@@ -119,7 +119,7 @@ internal sealed class DaemonArgumentsTarget : Target
 
     public override int LengthMax => 256;
 
-    // The nearest known option is looked for, and what is wrong is an exception.
+    // Allows for the search for the most similar known option, and for the exception that reports a usage error.
     public override long AllocationMax(int length) => (64L * length) + (32 * 1024);
 
     public override int RateMin => 5_000;
@@ -156,7 +156,7 @@ internal sealed class DaemonArgumentsTarget : Target
     }
 }
 
-/// <summary>The command line of mbr, up to where a command would run; arguments are lines.</summary>
+/// <summary>Fuzzes the command-line parser of mbr without running the command. Each input line is one argument.</summary>
 internal sealed class CliArgumentsTarget : Target
 {
     private static readonly ParserConfiguration Parser = new() { ResponseFileTokenReplacer = null };
@@ -171,7 +171,7 @@ internal sealed class CliArgumentsTarget : Target
 
     public override int LengthMax => 200;
 
-    // System.CommandLine makes a tree of results for each line.
+    // System.CommandLine builds a tree of results for each command line.
     public override long AllocationMax(int length) => (4096L * length) + (512 * 1024);
 
     public override int RateMin => 0;
@@ -200,13 +200,13 @@ internal sealed class CliArgumentsTarget : Target
 
     private sealed class NoConnector : IDaemonConnector
     {
-        public Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) => throw new BrokenPromiseException("parsing connects");
+        public Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) => throw new BrokenPromiseException("parsing the command line must not connect to a daemon");
 
-        public int? GetListenerProcessId(string socket) => throw new BrokenPromiseException("parsing connects");
+        public int? GetListenerProcessId(string socket) => throw new BrokenPromiseException("parsing the command line must not connect to a daemon");
     }
 }
 
-/// <summary>Where a client finds a daemon.</summary>
+/// <summary>Fuzzes the parser of the daemon endpoint that a client connects to.</summary>
 internal sealed class EndpointTarget : Target
 {
     public override string Name => "client/endpoint";
@@ -217,7 +217,7 @@ internal sealed class EndpointTarget : Target
 
     public override int LengthMax => 200;
 
-    // A byte that is no UTF-8 becomes one character, which a Uri writes as nine (%EF%BF%BD): 18 bytes, held in the text, its parts and the builders between.
+    // An invalid UTF-8 byte becomes one replacement character, which Uri escapes as nine (%EF%BF%BD). Those 18 bytes are held in the text, in its parts and in intermediate builders.
     public override long AllocationMax(int length) => (256L * length) + 4096;
 
     public override int RateMin => 10_000;
@@ -237,7 +237,7 @@ internal sealed class EndpointTarget : Target
 
     public override int Run(ReadOnlySpan<byte> input)
     {
-        if (!Endpoint.TryParse(Encoding.UTF8.GetString(input), out var endpoint, out var mistake)) return mistake.Length > 0 ? 3 : throw new BrokenPromiseException("refused without a word");
+        if (!Endpoint.TryParse(Encoding.UTF8.GetString(input), out var endpoint, out var mistake)) return mistake.Length > 0 ? 3 : throw new BrokenPromiseException("an endpoint was rejected without an error message");
         return endpoint switch { Endpoint.UnixSocket => 0, Endpoint.Tls => 1, _ => 2 };
     }
 }

@@ -7,7 +7,7 @@ using Membership.Fuzz.Engine;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>What the targets of the YAML files share.</summary>
+/// <summary>Helpers shared by the fuzz targets for YAML files.</summary>
 internal static class Yaml
 {
     public static IReadOnlyList<string> Reasons { get; } =
@@ -23,42 +23,42 @@ internal static class Yaml
         "<<: ", "10.0.0.1:5405", "[fd00::1]:5405", "10.0.0.0/24:7801", "user:alice", "cert:*", "others", "type", "process", "command", "with", "after", "apart_from", "only", "/bin/a", "fence", "fencing", "watchdog", "agent", "fence_apc", "cuts", "power", "delay", "\ufeff", "\u0085", "\u2028",
     }.Select(Encoding.UTF8.GetBytes)];
 
-    /// <summary>The reason of the first mistake.</summary>
+    /// <summary>Returns the index of the outcome that corresponds to the first configuration error, or 0 if there is no error.</summary>
     public static int ReasonOf(IReadOnlyList<ConfigurationError> mistakes)
     {
         if (mistakes.Count == 0) return 0;
-        if (mistakes.Any(mistake => mistake.Text.Contains("is not allowed in a configuration", StringComparison.Ordinal) || mistake.Text.Contains("nested deeper", StringComparison.Ordinal))) return 8;
+        if (mistakes.Any(mistake => mistake.Text.Contains("is not allowed in a configuration", StringComparison.Ordinal) || mistake.Text.Contains("are nested more than", StringComparison.Ordinal))) return 8;
         var text = mistakes[0].Text;
-        if (text.StartsWith("not valid YAML", StringComparison.Ordinal)) return 2;
-        if (text.Contains("is not UTF-8", StringComparison.Ordinal)) return 3;
+        if (text.StartsWith("invalid YAML", StringComparison.Ordinal)) return 2;
+        if (text.Contains("is not valid UTF-8", StringComparison.Ordinal)) return 3;
         if (text.StartsWith("control character", StringComparison.Ordinal)) return 4;
-        if (text.StartsWith("a tab", StringComparison.Ordinal)) return 5;
+        if (text.StartsWith("YAML does not allow tabs", StringComparison.Ordinal)) return 5;
         if (text.StartsWith("the file is empty", StringComparison.Ordinal)) return 6;
-        if (text.StartsWith("a second document", StringComparison.Ordinal)) return 7;
-        return text.Contains("not a map", StringComparison.Ordinal) && mistakes[0].Path.Length == 0 ? 9 : 1;
+        if (text.StartsWith("a second YAML document", StringComparison.Ordinal)) return 7;
+        return text.Contains("but must be a map", StringComparison.Ordinal) && mistakes[0].Path.Length == 0 ? 9 : 1;
     }
 
-    /// <summary>Every mistake is one line with a place and a remedy.</summary>
+    /// <summary>Checks that every error, with its source location and remedy, prints as one line without control characters.</summary>
     public static void Check(IReadOnlyList<ConfigurationError> mistakes)
     {
         foreach (var mistake in mistakes)
         {
             var line = mistake.ToString();
-            if (line.AsSpan().ContainsAnyInRange('\0', '\u001f') && !line.Contains("\n  (umask", StringComparison.Ordinal)) throw new BrokenPromiseException("a mistake would spoil a terminal");
+            if (line.AsSpan().ContainsAnyInRange('\0', '\u001f') && !line.Contains("\n  (umask", StringComparison.Ordinal)) throw new BrokenPromiseException("an error message contains a control character that could corrupt a terminal");
         }
     }
 
     public static Seed Text(string name, string text) => new(name, Encoding.UTF8.GetBytes(text));
 }
 
-/// <summary>A YAML file of ours: what was read, or all that is wrong with it.</summary>
+/// <summary>Base class for fuzzing a YAML configuration file. The parser must return either a configuration or a list of errors.</summary>
 internal abstract class YamlTarget : Target
 {
     public override IReadOnlyList<string> Reasons => Yaml.Reasons;
 
     public override bool IsText => true;
 
-    // YamlDotNet makes an object for each token, the tree one for each node, and each mistake is a sentence (at most 100).
+    // YamlDotNet allocates an object per token, the tree has an object per node, and each error (at most 100) has a message.
     public override long AllocationMax(int length) => (700L * length) + (400 * 1024);
 
     public override int RateMin => 0;
@@ -69,15 +69,15 @@ internal abstract class YamlTarget : Target
     {
         var isRead = Read(input, out var mistakes);
         Yaml.Check(mistakes);
-        if (isRead != (mistakes.Count == 0)) throw new BrokenPromiseException(isRead ? "a configuration and mistakes" : "neither a configuration nor a mistake");
+        if (isRead != (mistakes.Count == 0)) throw new BrokenPromiseException(isRead ? "the parser returned both a configuration and errors" : "the parser returned neither a configuration nor an error");
         return Yaml.ReasonOf(mistakes);
     }
 
-    /// <summary>True when there is a configuration.</summary>
+    /// <summary>Parses the input. Returns true if it yields a configuration.</summary>
     protected abstract bool Read(ReadOnlySpan<byte> input, out IReadOnlyList<ConfigurationError> mistakes);
 }
 
-/// <summary>The configuration of a cluster.</summary>
+/// <summary>Fuzzes the cluster configuration file.</summary>
 internal sealed class ConfigurationTarget : YamlTarget
 {
     public override string Name => "configuration/membership";
@@ -130,7 +130,7 @@ internal sealed class ConfigurationTarget : YamlTarget
     }
 }
 
-/// <summary>The configuration of a witness.</summary>
+/// <summary>Fuzzes the witness configuration file.</summary>
 internal sealed class WitnessConfigurationTarget : YamlTarget
 {
     public override string Name => "configuration/witness";
@@ -162,7 +162,7 @@ internal sealed class WitnessConfigurationTarget : YamlTarget
     }
 }
 
-/// <summary>A corosync.conf, and the configuration made from it, which must be one.</summary>
+/// <summary>Fuzzes the import of corosync.conf. A successful import must produce a valid configuration.</summary>
 internal sealed class CorosyncTarget : Target
 {
     private static readonly ImportOptions Choices = new(null, [], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>());
@@ -173,7 +173,7 @@ internal sealed class CorosyncTarget : Target
 
     public override bool IsText => true;
 
-    // Lines, words and notes are strings; at most 20 mistakes are told, but each line without a counterpart gets a note.
+    // Lines, words and notes are strings. At most 20 errors are reported, but every line without an equivalent gets a note.
     public override long AllocationMax(int length) => (400L * length) + (1024 * 1024);
 
     public override int RateMin => 0;
@@ -229,9 +229,9 @@ internal sealed class CorosyncTarget : Target
         var root = CorosyncFile.Read(input.ToArray(), notes);
         if (notes.Exists(note => note.IsError)) return 1;
         _ = CorosyncImport.FindHostNames(root);
-        if (CorosyncImport.Run(root, Choices, notes) is not { } imported) return notes.Exists(note => note.IsError) ? 2 : throw new BrokenPromiseException("no configuration and no mistake");
+        if (CorosyncImport.Run(root, Choices, notes) is not { } imported) return notes.Exists(note => note.IsError) ? 2 : throw new BrokenPromiseException("the import returned neither a configuration nor an error");
         var text = imported.Render(notes);
         var read = ConfigurationReader.Read("membership.yaml", Encoding.UTF8.GetBytes(text), null);
-        return read.Errors.Count == 0 ? 0 : throw new BrokenPromiseException($"what was imported is no configuration: {read.Errors[0].Path} {read.Errors[0].Text}");
+        return read.Errors.Count == 0 ? 0 : throw new BrokenPromiseException($"the imported configuration is invalid: {read.Errors[0].Path} {read.Errors[0].Text}");
     }
 }

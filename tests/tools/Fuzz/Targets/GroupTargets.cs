@@ -5,7 +5,7 @@ using Membership.Totem;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>Swallows what groups want.</summary>
+/// <summary>Discards all effects of the process group core.</summary>
 internal sealed class NoGroups : ICpgEffects
 {
     public SubmitResult Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level) => new(SubmitStatus.Accepted, 1);
@@ -27,7 +27,7 @@ internal sealed class NoGroups : ICpgEffects
     }
 }
 
-/// <summary>Messages of the groups' service as members order them. First byte: who sent it (1 or 2), and of a member that is not known yet (3).</summary>
+/// <summary>Fuzzes process group messages as the ring delivers them. The first byte selects the sender: node 1, node 2, or (3) a new member whose join list has not arrived.</summary>
 internal sealed class GroupMessageTarget : Target
 {
     private static readonly GroupError[] Errors = [.. Enum.GetValues<GroupError>().Where(error => error != GroupError.TooMany)];
@@ -36,21 +36,21 @@ internal sealed class GroupMessageTarget : Target
 
     private readonly NoGroups _effects = new();
     private readonly long[] _before = new long[Errors.Length];
-    private CpgNode _node = null!; // set by Begin
+    private CpgNode _node = null!; // set by ResetState
     private ulong _ring;
 
     public GroupMessageTarget() => Begin();
 
     public override string Name => "cpg/message";
 
-    /// <summary>TooMany needs 262 144 memberships of one node; Cpg.Tests shows it.</summary>
+    /// <summary>The expected outcomes. TooMany is omitted because it needs 262,144 group memberships on one node; Cpg.Tests covers it.</summary>
     public override IReadOnlyList<string> Reasons { get; } = ["taken", .. Errors.Select(error => error.ToString())];
 
     public override int LengthMax => 512;
 
     public override bool IsStateful => true;
 
-    // A change tells who is in the group: all members, once for each message that changes it. 200 members and the name fit in here.
+    // Each message that changes a group allocates a notification with the full member list. This bound covers 200 members and the group name.
     public override long AllocationMax(int length) => (4L * length) + (256 * 1024);
 
     public override int RateMin => 10_000;
@@ -92,7 +92,7 @@ internal sealed class GroupMessageTarget : Target
         return 0;
     }
 
-    // A view with a member that is not known yet: what it says waits for its list, and the view ends before that comes.
+    // Installs a view with a new member. That member's messages wait for its join list, and the view ends before the list arrives.
     private void Join()
     {
         var old = ViewId.Regular(new RingId(new NodeId(1), _ring, 11));
@@ -135,7 +135,7 @@ internal sealed class GroupMessageTarget : Target
     private static Seed Of(string name, byte sender, byte[] message) => new(name, [sender, .. message]);
 }
 
-/// <summary>One part of a join list, fresh each time.</summary>
+/// <summary>Fuzzes one part of a join list, with fresh state for each execution.</summary>
 internal sealed class JoinListTarget : Target
 {
     private static readonly ViewMember Member = new(new NodeId(1), 1);
@@ -167,7 +167,7 @@ internal sealed class JoinListTarget : Target
             null => 0,
             GroupError.Malformed => 1,
             GroupError.StaleJoinList => 2,
-            var other => throw new BrokenPromiseException($"a part of a list is {other}"),
+            var other => throw new BrokenPromiseException($"a join list part was rejected with the unexpected error {other}"),
         };
     }
 

@@ -8,13 +8,13 @@ using Membership.V1;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>Reads messages as the product does.</summary>
+/// <summary>Parses protobuf messages in the same way as the product.</summary>
 internal static class Protobuf
 {
-    /// <summary>Null where the bytes are no message.</summary>
+    /// <summary>Parses a message and discards unknown fields. Returns null if the bytes are not a valid message.</summary>
     public static T? Read<T>(MessageParser<T> parser, byte[] bytes) where T : class, IMessage<T>, new() => (T?)Read((MessageParser)parser.WithDiscardUnknownFields(true), bytes);
 
-    /// <summary>Null where the bytes are no message.</summary>
+    /// <summary>Parses a message. Returns null if the bytes are not a valid message.</summary>
     public static IMessage? Read(MessageParser parser, byte[] bytes)
     {
         try
@@ -28,7 +28,7 @@ internal static class Protobuf
     }
 }
 
-/// <summary>Every message of the API, as bytes of whoever may connect. First byte: which message.</summary>
+/// <summary>Fuzzes every API message, as any client that can connect could send it. The first byte selects the message type.</summary>
 internal sealed class RequestTarget : Target
 {
     private static readonly MessageDescriptor[] Messages =
@@ -40,7 +40,7 @@ internal sealed class RequestTarget : Target
 
     public override IReadOnlyList<string> Reasons { get; } = ["read", "refused"];
 
-    // The generated readers of Google.Protobuf: an object for each message inside, a list that doubles for each repeated field.
+    // Google.Protobuf's generated readers allocate an object per nested message, and a list that doubles in size per repeated field.
     public override long AllocationMax(int length) => (200L * length) + (16 * 1024);
 
     public override int RateMin => 10_000;
@@ -57,10 +57,10 @@ internal sealed class RequestTarget : Target
         var descriptor = Messages[input[0] % Messages.Length];
         if (Protobuf.Read(KnownFields.ParserOf(descriptor.Parser.ParseFrom([])), input[1..].ToArray()) is not { } message) return 1;
         var size = message.CalculateSize();
-        return message.ToByteArray().Length == size ? 0 : throw new BrokenPromiseException("a message has another size than it says");
+        return message.ToByteArray().Length == size ? 0 : throw new BrokenPromiseException("a message's serialized length differs from its calculated size");
     }
 
-    /// <summary>A message with something in each field.</summary>
+    /// <summary>Creates a message with a value in every field.</summary>
     internal static IMessage Example(MessageDescriptor descriptor, int depth)
     {
         var message = descriptor.Parser.ParseFrom(Array.Empty<byte>());
@@ -92,7 +92,7 @@ internal sealed class RequestTarget : Target
     };
 }
 
-/// <summary>The hand-written reader of the benchmark, over what the daemon's hand-written encoder sends.</summary>
+/// <summary>Fuzzes the benchmark's hand-written protobuf reader, starting from the format that the daemon's hand-written encoder sends.</summary>
 internal sealed class WireReaderTarget : Target
 {
     public override string Name => "cli/wire-reader";
@@ -109,13 +109,13 @@ internal sealed class WireReaderTarget : Target
         response.Events.Add((GroupEvent)RequestTarget.Example(GroupEvent.Descriptor, 0));
         yield return new Seed("two", response.ToByteArray());
 
-        // Lengths of four bytes, as the encoder leaves room for them (ResponseEncoder.Open).
+        // Uses four-byte lengths, because the daemon's ResponseEncoder reserves that much space for a length.
         yield return new Seed("long-lengths", [0x0a, 0x86, 0x80, 0x80, 0x00, 0x08, 0x01, 0x32, 0x02, 0x0a, 0x00]);
         yield return new Seed("fixed", [0x0a, 0x0e, 0x09, 1, 2, 3, 4, 5, 6, 7, 8, 0x15, 1, 2, 3, 4]);
         yield return new Seed("group", [0x0b, 0x0c]);
     }
 
-    // Whoever reads what is no message gets the exception that says so.
+    // Allows for the exception that reports an invalid message.
     public override long AllocationMax(int length) => (4L * length) + 4096;
 
     public override int Run(ReadOnlySpan<byte> input)
@@ -142,7 +142,7 @@ internal sealed class WireReaderTarget : Target
     }
 }
 
-/// <summary>What a client reads of a session in groups: the generated reader and the hand-written one must agree on where events are, and the latter takes any event.</summary>
+/// <summary>Fuzzes the group session responses that a client reads. The generated and the hand-written reader must agree on the events, and the hand-written reader must handle any event.</summary>
 internal sealed class GroupResponseTarget : Target
 {
     public override string Name => "client/group-response";
@@ -180,7 +180,7 @@ internal sealed class GroupResponseTarget : Target
         }
 
         if (response is null) return 2;
-        return response.Events.Count >= events ? 0 : throw new BrokenPromiseException("the two readers see different events");
+        return response.Events.Count >= events ? 0 : throw new BrokenPromiseException("the generated and the hand-written reader found different events");
     }
 
     private static void Take(in SessionEvent happened)
@@ -195,12 +195,12 @@ internal sealed class GroupResponseTarget : Target
         }
         catch (InvalidDataException late)
         {
-            throw new BrokenPromiseException($"a run was taken, and fails in the program that reads it: {late.Message}");
+            throw new BrokenPromiseException($"a message batch was accepted, but fails when the application reads it: {late.Message}");
         }
     }
 }
 
-/// <summary>What a subscriber reads: bytes to events without gap, or the exception that says where the gap is.</summary>
+/// <summary>Fuzzes the responses that a ring subscriber reads. The result must be a sequence of events without gaps, or an exception that locates the gap.</summary>
 internal sealed class RingEventsTarget : Target
 {
     public override string Name => "client/ring-events";
@@ -209,7 +209,7 @@ internal sealed class RingEventsTarget : Target
 
     public override IReadOnlyList<string> Reasons { get; } = ["events", "a gap or a cut, told", "no message"];
 
-    // Of the own daemon, whose identity was checked: what a later version adds is kept, at 100 levels of groups some 600 bytes a byte.
+    // These bytes come from the client's own authenticated daemon, so fields added by later versions are kept. With 100 levels of nested protobuf groups, that costs about 600 bytes per input byte.
     public override long AllocationMax(int length) => (800L * length) + (16 * 1024);
 
     public override int RateMin => 5_000;
@@ -239,7 +239,7 @@ internal sealed class RingEventsTarget : Target
             cursor.ThrowIfDisconnected();
             for (var i = 1; i < events.Count; i++)
             {
-                if (events[i].Position <= events[i - 1].Position) throw new BrokenPromiseException("events that do not ascend");
+                if (events[i].Position <= events[i - 1].Position) throw new BrokenPromiseException("event positions are not in ascending order");
             }
 
             return 0;

@@ -10,7 +10,7 @@ using Membership.Quorum;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>A parser that reads a file. Each instance has a temporary folder, which is removed when the process ends.</summary>
+/// <summary>Base class for fuzzing a parser that reads a file. Each instance has a temporary directory, which is removed when the process exits.</summary>
 internal abstract class DiskTarget : Target
 {
     private readonly Lazy<string> _folder = new(() =>
@@ -28,7 +28,7 @@ internal abstract class DiskTarget : Target
 
     public override IReadOnlyList<byte[]> Words => JsonWords.All;
 
-    // A refused line costs an exception with its message.
+    // A rejected line allocates an exception and its message.
     public override long AllocationMax(int length) => (10_000L * length) + (1024 * 1024);
 
     public override int RateMin => 0;
@@ -37,7 +37,7 @@ internal abstract class DiskTarget : Target
 
     protected string Folder => _folder.Value;
 
-    /// <summary>Writes a file into the folder and returns its path.</summary>
+    /// <summary>Writes a file into the temporary directory and returns its path.</summary>
     protected string Write(string name, ReadOnlySpan<byte> content)
     {
         var path = Path.Combine(Folder, name);
@@ -47,7 +47,7 @@ internal abstract class DiskTarget : Target
     }
 }
 
-/// <summary>The event history and the fencing history. Every line that is read can be sent to a client.</summary>
+/// <summary>Fuzzes the event history and fencing history files. Every line that is accepted must be serializable for a client.</summary>
 internal sealed class HistoryFileTarget : DiskTarget
 {
     public override string Name => "history/events";
@@ -71,10 +71,10 @@ internal sealed class HistoryFileTarget : DiskTarget
         return bytes > 0 ? 0 : 1;
     }
 
-    private static void Unreadable() => throw new BrokenPromiseException("the content of a file was reported as a disk error");
+    private static void Unreadable() => throw new BrokenPromiseException("invalid file content was reported as a disk error");
 }
 
-/// <summary>The file of <c>mbr record</c>. Replaying it gives a verdict or an error with an exit code, never a crash.</summary>
+/// <summary>Fuzzes the file that <c>mbr record</c> writes. Replaying it must produce a result or an error with an exit code, and never a crash.</summary>
 internal class ReplayFileTarget : DiskTarget
 {
     public override string Name => "history/replay";
@@ -104,7 +104,7 @@ internal class ReplayFileTarget : DiskTarget
 }
 
 /// <summary>
-/// The binary steps inside a replay file, which mutations of base64 text seldom reach: kind and length-prefixed bytes of each.
+/// Fuzzes the binary steps inside a replay file, which mutations of the base64 text seldom reach. The input has a kind byte and length-prefixed bytes for each step.
 /// </summary>
 internal sealed class ReplayStepTarget : ReplayFileTarget
 {
@@ -117,7 +117,7 @@ internal sealed class ReplayStepTarget : ReplayFileTarget
     public override IEnumerable<Seed> Seeds() => Recordings.Select((steps, index) =>
     {
         var writer = new StateWriter();
-        foreach (var step in steps.OrderBy(step => step.Input == DecisionInput.Settled))   // a difference ends the replay
+        foreach (var step in steps.OrderBy(step => step.Input == DecisionInput.Settled))   // these steps go last, because a mismatch in one ends the replay
         {
             writer.Byte((byte)step.Input);
             writer.Blob(step.Bytes.Span);

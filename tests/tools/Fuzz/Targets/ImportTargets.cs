@@ -10,10 +10,10 @@ using Membership.Fuzz.Engine;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>Files of another product. What is made of them must be a configuration that the daemon takes.</summary>
+/// <summary>Base class for fuzzing the import of another product's files. A successful import must produce a configuration that the daemon accepts.</summary>
 internal abstract class ImportTarget : Target
 {
-    /// <summary>The machines of all of them.</summary>
+    /// <summary>The import options, including the nodes, that all import targets use.</summary>
     protected static readonly ImportOptions Choices = new(null, [new NodeEntry("n1", ["10.0.0.1:5405"]), new NodeEntry("n2", ["10.0.0.2:5405"])], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>());
 
     public override IReadOnlyList<string> Reasons { get; } = ["imported", "refused"];
@@ -22,7 +22,7 @@ internal abstract class ImportTarget : Target
 
     public override bool KeepsSeeds => false;
 
-    // A word of one letter becomes a resource of eight lines, which are read again as configuration: 20 KB for two characters.
+    // A one-letter word becomes a resource of eight lines, which are then parsed as a configuration. Two input characters can therefore cost 20 KB.
     public override long AllocationMax(int length) => (10_000L * length) + (1024 * 1024);
 
     public override int RateMin => 0;
@@ -32,15 +32,15 @@ internal abstract class ImportTarget : Target
     public override int Run(ReadOnlySpan<byte> input)
     {
         var notes = new List<ImportNote>();
-        if (Translate(input.ToArray(), notes) is not { } imported) return notes.Exists(static note => note.IsError) ? 1 : throw new BrokenPromiseException("no configuration and no mistake");
+        if (Translate(input.ToArray(), notes) is not { } imported) return notes.Exists(static note => note.IsError) ? 1 : throw new BrokenPromiseException("the import returned neither a configuration nor an error");
         var read = ConfigurationReader.Read("membership.yaml", Encoding.UTF8.GetBytes(imported.Render(notes)), null);
-        return read.Errors.Count == 0 ? 0 : throw new BrokenPromiseException($"what was imported is no configuration: {read.Errors[0].Path} {read.Errors[0].Text}");
+        return read.Errors.Count == 0 ? 0 : throw new BrokenPromiseException($"the imported configuration is invalid: {read.Errors[0].Path} {read.Errors[0].Text}");
     }
 
     protected abstract ImportedConfiguration? Translate(byte[] input, List<ImportNote> notes);
 }
 
-/// <summary>ha.cf and, behind a line of its own, haresources.</summary>
+/// <summary>Fuzzes the heartbeat import. The input is ha.cf, a separator line, and haresources.</summary>
 internal sealed class HeartbeatTarget : ImportTarget
 {
     private const string Border = "%%\n";
@@ -69,7 +69,7 @@ internal sealed class HeartbeatTarget : ImportTarget
     }
 }
 
-/// <summary>A keepalived.conf, or whatever has a ucarp in it.</summary>
+/// <summary>Fuzzes the import of keepalived.conf and of any file that configures ucarp.</summary>
 internal sealed class RouterTarget : ImportTarget
 {
     public override string Name => "import/routers";

@@ -6,7 +6,7 @@ using Membership.KeeperContract;
 namespace Membership.Fuzz.Targets;
 
 /// <summary>
-/// Lines between daemon and keeper. An accepted message has no null item and no undefined enum value, and can be written again.
+/// Base class for fuzzing the JSON lines between daemon and keeper. An accepted message must have no null item and no undefined enum value, and must round-trip.
 /// </summary>
 internal abstract class KeeperLineTarget : Target
 {
@@ -14,12 +14,12 @@ internal abstract class KeeperLineTarget : Target
 
     public override bool IsText => true;
 
-    // Messages gain optional fields, which would change the seeds.
+    // The seeds are not stored, because they change whenever a message gains an optional field.
     public override bool KeepsSeeds => false;
 
     public override IReadOnlyList<byte[]> Words => JsonWords.All;
 
-    // A refused line costs an exception with its message.
+    // A rejected line allocates an exception and its message.
     public override long AllocationMax(int length) => (10_000L * length) + (128 * 1024);
 
     public override int RateMin => 0;
@@ -39,23 +39,23 @@ internal abstract class KeeperLineTarget : Target
         {
             if (Reencode(line.Span) is not { } written) continue;
             if (written.AsSpan().Count((byte)'\n') != 1 || Reencode(written)?.SequenceEqual(written) != true)
-                throw new BrokenPromiseException("no round trip");
+                throw new BrokenPromiseException("an accepted message does not round-trip");
             isRead = true;
         }
 
         return isRead ? 0 : 1;
     }
 
-    /// <summary>Parses and writes a message; null when it is refused.</summary>
+    /// <summary>Parses a message and serializes it again. Returns null if the message is rejected.</summary>
     protected abstract byte[]? Reencode(ReadOnlySpan<byte> line);
 
-    /// <summary>Returns a parsed value after checking all that it contains.</summary>
+    /// <summary>Checks a parsed value recursively for nulls and undefined enum values, and returns it.</summary>
     protected static T Checked<T>(T value)
     {
         IEnumerable<object?> parts = value switch
         {
-            null => throw new BrokenPromiseException("null in a collection"),
-            Enum choice when !Enum.IsDefined(choice.GetType(), choice) => throw new BrokenPromiseException("an undefined enum value"),
+            null => throw new BrokenPromiseException("an accepted message has a null item in a collection"),
+            Enum choice when !Enum.IsDefined(choice.GetType(), choice) => throw new BrokenPromiseException("an accepted message has an undefined enum value"),
             string or ValueType => [],
             IDictionary map => map.Values.Cast<object?>(),
             IEnumerable list => list.Cast<object?>(),
@@ -66,7 +66,7 @@ internal abstract class KeeperLineTarget : Target
     }
 }
 
-/// <summary>What the privileged keeper reads from the daemon.</summary>
+/// <summary>Fuzzes the commands that the privileged keeper reads from the daemon.</summary>
 internal sealed class KeeperCommandTarget : KeeperLineTarget
 {
     public override string Name => "keeper/commands";
@@ -85,7 +85,7 @@ internal sealed class KeeperCommandTarget : KeeperLineTarget
         KeeperJson.TryRead(line, out KeeperCommand? command, out _) ? KeeperJson.SerializeLine(Checked(command)) : null;
 }
 
-/// <summary>What the daemon reads from the keeper.</summary>
+/// <summary>Fuzzes the events that the daemon reads from the keeper.</summary>
 internal sealed class KeeperEventTarget : KeeperLineTarget
 {
     public override string Name => "keeper/events";
@@ -104,7 +104,7 @@ internal sealed class KeeperEventTarget : KeeperLineTarget
         KeeperJson.TryRead(line, out KeeperEvent? reported, out _) ? KeeperJson.SerializeLine(Checked(reported)) : null;
 }
 
-/// <summary>Tokens that make mutations of JSON reach the code behind the syntax check.</summary>
+/// <summary>A fuzzing dictionary of JSON tokens, which helps mutated inputs get past the syntax check.</summary>
 internal static class JsonWords
 {
     public static IReadOnlyList<byte[]> All { get; } =

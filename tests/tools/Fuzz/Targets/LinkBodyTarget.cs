@@ -5,7 +5,7 @@ using Membership.Links;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>A body behind the seal of a member: heartbeats, probes, suspicions, frames and their fragments.</summary>
+/// <summary>Fuzzes the decrypted body of a datagram from an authenticated member: heartbeats, probes, suspicions, frames and fragments.</summary>
 internal sealed class LinkBodyTarget : Target, IDisposable
 {
     private const int Taken = 0, Malformed = 1, WrongTarget = 2, BadFragment = 3, Left = 4;
@@ -20,7 +20,7 @@ internal sealed class LinkBodyTarget : Target, IDisposable
     {
         _cluster = new Cluster(2, isSealedForReal: false);
         _forger = new Forger(_cluster);
-        _links = null!; // set by Begin
+        _links = null!; // set by ResetState
         Begin();
     }
 
@@ -89,13 +89,13 @@ internal sealed class LinkBodyTarget : Target, IDisposable
         return _hasLeft ? Left : Taken;
     }
 
-    /// <summary>A member that leaves ends its session, and all has to begin anew: not too often.</summary>
+    /// <summary>Turns most leave announcements into another kind of body, because each one ends the peer's session and forces a rebuild of the cluster.</summary>
     public override void Repair(Span<byte> input)
     {
         if (input is [(byte)BodyKind.Leaving, ..]) input[0] = (byte)BodyKind.Suspicion;
     }
 
-    // Also after a member has left, which ends its session.
+    // Rebuilds the cluster. Also called after the peer has announced that it leaves, which ends its session.
     private void Begin()
     {
         _hasLeft = false;
@@ -105,7 +105,7 @@ internal sealed class LinkBodyTarget : Target, IDisposable
         _forger = new Forger(_cluster);
         _links = _cluster.Nodes[0].Core.Links;
 
-        // The buffers of a peer's fragments are made at its first authentic piece and kept: four of 64 KiB (Reassembly).
+        // Reassembly allocates a peer's four 64 KiB buffers when its first authenticated fragments arrive, and keeps them. Trigger that here, outside the measurement.
         for (uint frame = 0; frame < Reassembly.FramesMax; frame++) _links.OnDatagram(_cluster.Now, Cluster.A, new NodeId(2), _forger.Seal(Fragment(frame, 0, 2, 80, 40)), _sink);
     }
 
@@ -133,7 +133,7 @@ internal sealed class LinkBodyTarget : Target, IDisposable
     }
 }
 
-/// <summary>Swallows what links want.</summary>
+/// <summary>Discards all effects of the link layer.</summary>
 internal sealed class NoLinks : ILinkEffects
 {
     public void Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)

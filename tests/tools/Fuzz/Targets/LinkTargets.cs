@@ -4,7 +4,7 @@ using Membership.Links;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>Whatever comes from the network, before anything is known of it: header, then the seal (AES-256-GCM). First byte: whose address it came from.</summary>
+/// <summary>Fuzzes unauthenticated datagrams from the network: first the header, then decryption (AES-256-GCM). The first byte selects the node whose address is the source.</summary>
 internal sealed class DatagramTarget : Target, IDisposable
 {
     private static readonly DropReason[] Drops =
@@ -45,7 +45,7 @@ internal sealed class DatagramTarget : Target, IDisposable
         yield return new Seed("nothing", [2]);
     }
 
-    /// <summary>The length field is right more often than chance would have it, and the counter new.</summary>
+    /// <summary>Sets the header's length field to the datagram's real length, so that the input passes the length check.</summary>
     public override void Repair(Span<byte> input)
     {
         if (input.Length > 9) BinaryPrimitives.WriteUInt16LittleEndian(input[7..], (ushort)(input.Length - 1));
@@ -76,7 +76,7 @@ internal sealed class DatagramTarget : Target, IDisposable
     }
 }
 
-/// <summary>A body behind the handshake's seal, from somebody with the key.</summary>
+/// <summary>Fuzzes the decrypted body of a handshake from a sender that has the cluster key.</summary>
 internal sealed class HandshakeTarget : Target, IDisposable
 {
     private const int Answered = 0, Malformed = 1, WrongTarget = 2, Unexpected = 3, Configuration = 4, Version = 5;
@@ -94,7 +94,7 @@ internal sealed class HandshakeTarget : Target, IDisposable
 
     public override int LengthMax => 256;
 
-    // Whoever proved itself anew gets a session with keys of its own; the rest fits the promise.
+    // A peer that authenticates again gets a session with its own keys. Everything else fits the default bound.
     public override long AllocationMax(int length) => (4 * length) + 1024;
 
     public override IEnumerable<Seed> Seeds()
@@ -114,7 +114,7 @@ internal sealed class HandshakeTarget : Target, IDisposable
         var before = (links.Dropped(DropReason.Malformed), links.Dropped(DropReason.WrongTarget), links.Dropped(DropReason.UnexpectedHandshake), links.Dropped(DropReason.ConfigurationDiffers), links.Dropped(DropReason.UnknownVersion));
 
 
-        // Twenty hellos a second are answered: time goes on between two messages.
+        // A node answers only twenty hellos per second, so time must advance between messages.
         _now += TimeSpan.FromMilliseconds(5);
         links.OnDatagram(_now, Cluster.A, new NodeId(2), _forger.Seal(input, isHandshake: true), _sink);
         if (links.Dropped(DropReason.Malformed) != before.Item1) return Malformed;

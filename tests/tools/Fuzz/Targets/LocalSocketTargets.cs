@@ -13,13 +13,13 @@ using Membership.Fuzz.Engine;
 namespace Membership.Fuzz.Targets;
 
 /// <summary>
-/// Frames on the local fast-path socket, each with four bytes of length before it. The reader must find exactly those frames.
+/// Base class for fuzzing the local fast-path socket, where each frame has a four-byte length prefix. The reader must return exactly the frames that were sent.
 /// </summary>
 internal abstract class LocalFrameTarget : Target
 {
     public override IReadOnlyList<string> Reasons { get; } = ["whole frames", "cut off or refused"];
 
-    // Buffers have a fixed minimum. A length alone must not allocate what it announces.
+    // Buffers have a fixed minimum size. A length prefix alone must not cause an allocation of that length.
     public override long AllocationMax(int length) => (400L * length) + (1024 * 1024);
 
     public override int RateMin => 0;
@@ -39,17 +39,17 @@ internal abstract class LocalFrameTarget : Target
         var rest = input;
         foreach (var frame in Read(input.ToArray()))
         {
-            if (!rest.StartsWith(Framed(frame))) throw new BrokenPromiseException("a frame that was not sent");
+            if (!rest.StartsWith(Framed(frame))) throw new BrokenPromiseException("the reader returned a frame that was not sent");
             rest = rest[(sizeof(int) + frame.Length)..];
         }
 
         if (rest.Length >= sizeof(int) && BinaryPrimitives.ReadInt32LittleEndian(rest) is > 0 and var next
             && next <= rest.Length - sizeof(int) && IsReadable(rest.Slice(sizeof(int), next)))
-            throw new BrokenPromiseException("a whole frame was lost");
+            throw new BrokenPromiseException("the reader lost a complete frame");
         return rest.IsEmpty ? 0 : 1;
     }
 
-    /// <summary>Sends the bytes, closes the connection and returns the frames that the product found.</summary>
+    /// <summary>Sends the bytes, closes the connection and returns the frames that the product's reader found.</summary>
     protected abstract List<byte[]> Read(byte[] sent);
 
     protected virtual bool IsReadable(ReadOnlySpan<byte> frame) => true;
@@ -57,7 +57,7 @@ internal abstract class LocalFrameTarget : Target
     private static byte[] Framed(byte[] frame) => [.. BitConverter.GetBytes(frame.Length), .. frame];
 }
 
-/// <summary>The daemon's side, with lock requests. The bytes arrive in small parts.</summary>
+/// <summary>Fuzzes the daemon's end of the fast-path socket with lock requests. The bytes arrive in small chunks.</summary>
 internal sealed class LocalRequestTarget : LocalFrameTarget
 {
     private static readonly FastPathRequestFormat<byte[]> Requests = new(
@@ -76,7 +76,7 @@ internal sealed class LocalRequestTarget : LocalFrameTarget
         }
         catch (RpcException)
         {
-            // The session ends with a status for the client.
+            // Expected for invalid input: the session ends with an error status for the client.
         }
 
         return frames;
@@ -129,7 +129,7 @@ internal sealed class LocalRequestTarget : LocalFrameTarget
     }
 }
 
-/// <summary>The SDK's side, on a real socket.</summary>
+/// <summary>Fuzzes the client library's end of the fast-path socket, using a real Unix socket.</summary>
 internal sealed class LocalResponseTarget : LocalFrameTarget
 {
     private readonly UnixDomainSocketEndPoint _address = new($"\0membership-fuzz-{Guid.NewGuid()}");
@@ -153,13 +153,13 @@ internal sealed class LocalResponseTarget : LocalFrameTarget
         }
         catch (InvalidDataException)
         {
-            // The length is impossible; the session ends with this error.
+            // Expected for an invalid length prefix: the session ends with this error.
         }
 
         return frames;
     }
 
-    // The greeting has no parser and would cost a thread switch in each run.
+    // Calls the private constructor to skip the greeting, which has no parser and would cost a thread switch in each execution.
     [UnsafeAccessor(UnsafeAccessorKind.Constructor)]
     private static extern FastPathSocket NewLane(Socket socket);
 }

@@ -7,7 +7,7 @@ using Membership.Replication;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>The lock table of node 3 in a view of three nodes.</summary>
+/// <summary>A test harness around the lock table of node 3 in a view of three nodes.</summary>
 internal sealed class LockBench
 {
     private static readonly NodeId Self = new(3);
@@ -22,7 +22,7 @@ internal sealed class LockBench
         Table.SetProtocolVersion(rules);
     }
 
-    /// <summary>One operation of each kind, in an order in which most of them change the table.</summary>
+    /// <summary>One lock operation of each kind, ordered so that most of them change the table.</summary>
     public static IReadOnlyList<LockOperation> Operations { get; } =
     [
         new LockOperation.Acquire(1, 1, "a", LockMode.Exclusive, true),
@@ -59,12 +59,12 @@ internal sealed class LockBench
         Table.Apply(_place, sender, operation);
     }
 
-    /// <summary>The whole table as one piece of a state transfer.</summary>
+    /// <summary>Serializes the whole lock table as a single snapshot chunk.</summary>
     public byte[] Copy()
     {
         var writer = new StateWriter { ProtocolVersion = _rules };
         Table.BeginSnapshot();
-        return Table.WriteChunk(writer, int.MaxValue) ? writer.ToArray() : throw new BrokenPromiseException("the copy is incomplete");
+        return Table.WriteChunk(writer, int.MaxValue) ? writer.ToArray() : throw new BrokenPromiseException("the lock table snapshot is incomplete");
     }
 
     public bool TryRead(ReadOnlySpan<byte> copy)
@@ -75,7 +75,7 @@ internal sealed class LockBench
     }
 }
 
-/// <summary>Lock operations, applied to a live table. Afterwards another member must be able to read that table.</summary>
+/// <summary>Fuzzes lock operations by applying them to a live table. Another member must then be able to read that table's snapshot.</summary>
 internal sealed class LockOperationTarget : OperationTarget
 {
     public override string Name => "locks/operations";
@@ -92,12 +92,12 @@ internal sealed class LockOperationTarget : OperationTarget
 
         var copy = new LockBench(rules);
         if (!copy.TryRead(bench.Copy()) || !copy.Copy().SequenceEqual(bench.Copy()))
-            throw new BrokenPromiseException("the copy of the table differs");
+            throw new BrokenPromiseException("the lock table snapshot does not round-trip");
         bench.BeginView();
     }
 }
 
-/// <summary>The lock table as it is transferred to a joining member.</summary>
+/// <summary>Fuzzes the lock table snapshot that is transferred to a joining member.</summary>
 internal sealed class LockStateTarget : TableTarget
 {
     public override string Name => "locks/state";
@@ -117,7 +117,7 @@ internal sealed class LockStateTarget : TableTarget
     {
         var bench = new LockBench(VersionOf(selector));
         if (!bench.TryRead(bytes)) return false;
-        if (!new LockBench(VersionOf(selector)).TryRead(bench.Copy())) throw new BrokenPromiseException("the table cannot be passed on");
+        if (!new LockBench(VersionOf(selector)).TryRead(bench.Copy())) throw new BrokenPromiseException("an accepted lock table cannot be transferred to another member");
         bench.BeginView();
         return true;
     }

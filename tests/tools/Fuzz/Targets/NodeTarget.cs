@@ -5,7 +5,7 @@ using Membership.Totem;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>Any packet of the ring from a member that has the keys, against whole nodes that go on working: nothing may come out of a node but effects.</summary>
+/// <summary>Fuzzes complete, running nodes with arbitrary ring packets from an authenticated member. A node may produce effects, but must never throw.</summary>
 internal sealed class NodeTarget : Target, IDisposable
 {
     private const int RunEvery = 16;
@@ -33,7 +33,7 @@ internal sealed class NodeTarget : Target, IDisposable
 
     public override bool IsStateful => true;
 
-    // What a node decides on (views, facts, groups' lists) is allocated; it does not grow with what a message claims.
+    // A node allocates when it makes decisions (views, facts, group lists), but not in proportion to the sizes that a packet declares.
     public override long AllocationMax(int length) => (4L * length) + (64 * 1024);
 
     public override int RateMin => 4_000;
@@ -56,7 +56,7 @@ internal sealed class NodeTarget : Target, IDisposable
 
     public override void Reset() => Begin(isFirst: false);
 
-    /// <summary>Most packets are of the ring in force, and tokens are new.</summary>
+    /// <summary>Gives a packet the current ring id, and gives a token a new sequence number, so that it is not dropped as stale.</summary>
     public override void Repair(Span<byte> input)
     {
         if (input.Length < 40 || _cluster.Nodes[0].Core.View is not { } view) return;
@@ -93,7 +93,7 @@ internal sealed class NodeTarget : Target, IDisposable
         _cluster.Dispose();
     }
 
-    /// <summary>All nodes work on for a moment, with messages of their own.</summary>
+    /// <summary>Lets all nodes run briefly and send messages of their own.</summary>
     private void GoOn()
     {
         _cluster.Run(TimeSpan.FromMilliseconds(_runs % (64 * RunEvery) == 0 ? 1500 : 1));
@@ -103,7 +103,7 @@ internal sealed class NodeTarget : Target, IDisposable
         foreach (var node in _cluster.Nodes)
         {
             if (node.Core.View is { } view && !view.Members.Any(member => member.Node == _cluster.Table[_cluster.Nodes.IndexOf(node)]))
-                throw new BrokenPromiseException("a node is in a view without itself");
+                throw new BrokenPromiseException("a node installed a view that does not contain the node itself");
         }
     }
 
@@ -139,7 +139,7 @@ internal sealed class NodeTarget : Target, IDisposable
     private byte[] RingBytes()
     {
         var bytes = new byte[18];
-        var ring = _cluster.Nodes[0].Core.View!.Id.Ring; // formed
+        var ring = _cluster.Nodes[0].Core.View!.Id.Ring; // not null: the ring has formed
         BinaryPrimitives.WriteUInt16LittleEndian(bytes, ring.Representative.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(2), ring.Sequence);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(10), ring.Incarnation);

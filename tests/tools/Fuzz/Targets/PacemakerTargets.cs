@@ -6,10 +6,10 @@ using Membership.Fuzz.Engine;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>A Pacemaker file beside a fixed corosync.conf, through <c>mbr config import</c>. The daemon must accept the result.</summary>
+/// <summary>Base class for fuzzing <c>mbr config import</c> with a Pacemaker file and a fixed corosync.conf. The daemon must accept the resulting configuration.</summary>
 internal abstract class PacemakerTarget : DiskTarget
 {
-    // Addresses instead of host names: the import looks nothing up.
+    // Uses IP addresses instead of host names, so that the import performs no DNS lookups.
     private static ReadOnlySpan<byte> Corosync => """
         totem {
             version: 2
@@ -67,11 +67,11 @@ internal abstract class PacemakerTarget : DiskTarget
         var errors = ConfigurationReader.Read("membership.yaml", output.ToArray(), null).Errors;
         return errors.Count == 0
             ? 0
-            : throw new BrokenPromiseException($"the daemon refuses the import: {errors[0].Path} {errors[0].Text}");
+            : throw new BrokenPromiseException($"the daemon rejects the imported configuration: {errors[0].Path} {errors[0].Text}");
     }
 }
 
-/// <summary>The output of <c>crm configure show</c>.</summary>
+/// <summary>Fuzzes the import of <c>crm configure show</c> output.</summary>
 internal sealed class CrmTarget : PacemakerTarget
 {
     public override string Name => "import/pacemaker-crm";
@@ -96,7 +96,7 @@ internal sealed class CrmTarget : PacemakerTarget
     ];
 }
 
-/// <summary>The cluster information base as XML.</summary>
+/// <summary>Fuzzes the import of Pacemaker's cluster information base (CIB) in XML.</summary>
 internal sealed class CibTarget : PacemakerTarget
 {
     private const string Device = """

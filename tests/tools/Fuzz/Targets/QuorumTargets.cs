@@ -5,13 +5,13 @@ using Membership.Totem;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>Messages of quorum's service as members order them. First byte: who sent it, and whether the reports of the view are still under way.</summary>
+/// <summary>Fuzzes quorum messages as the ring delivers them. The first byte selects the sender, and whether the view's reports are still being exchanged.</summary>
 internal sealed class QuorumMessageTarget : Target, IQuorumEffects
 {
     private static readonly ViewMember[] Members = [new(new NodeId(1), 11), new(new NodeId(2), 22), new(new NodeId(3), 33)];
     private static readonly RingId Ring = new(new NodeId(1), 4, 11);
 
-    private QuorumNode _node = null!; // set by Begin
+    private QuorumNode _node = null!; // set by ResetState
     private QuorumNode _waiting = null!;
 
     public QuorumMessageTarget() => Begin();
@@ -24,9 +24,8 @@ internal sealed class QuorumMessageTarget : Target, IQuorumEffects
 
     public override bool IsStateful => true;
 
-    // The acknowledgement that ends a round has the node judge all proposals that have waited meanwhile, each with a verdict that names every node in a sentence. In a cluster
-    // a member has at most QuorumNode.ChangesMax (64) of them under way, 192 of three; here only the end of a block limits them: 2048, and this is 2 KiB for each. In 1.3 million
-    // executions one run took 203224 bytes at most, so what a message merely claims is not found below that; the record inside a report has a target of its own (quorum/record), held to 4 KiB and 40 bytes for each of the input.
+    // The acknowledgement that ends a round makes the node evaluate all queued proposals. Each produces a quorum state whose text names every node. In a real cluster a member has at most QuorumNode.ChangesMax (64) proposals pending, so three members have 192. Here only the block size (2048) limits them, and this bound allows 2 KiB for each.
+    // The largest allocation in 1.3 million executions was 203224 bytes, so this target cannot detect smaller allocations caused by a declared length. The record inside a report has its own target (quorum/record), with a bound of 4 KiB plus 40 bytes per input byte.
     public override long AllocationMax(int length) => (4L * length) + (4 * 1024 * 1024);
 
     public override IEnumerable<Seed> Seeds()

@@ -6,7 +6,7 @@ using Membership.Replication;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>The resource table of node 1 in a view of nodes 1 and 2; node 3 is absent.</summary>
+/// <summary>A test harness around the resource table of node 1 in a view of nodes 1 and 2. Node 3 is absent.</summary>
 internal sealed class ResourceBench : IFailoverEffects
 {
     private static readonly NodeId One = new(1), Two = new(2), Three = new(3);
@@ -29,7 +29,7 @@ internal sealed class ResourceBench : IFailoverEffects
         Table.SetProtocolVersion(rules);
     }
 
-    /// <summary>One operation of each kind, in an order in which most of them change the table.</summary>
+    /// <summary>One resource operation of each kind, ordered so that most of them change the table.</summary>
     public static IReadOnlyList<Operation> Operations { get; } =
     [
         new Operation.KeeperChanged(true), new Operation.KeeperAnswers([new HeldResource(Two, "ip", 1, true)]), new Operation.Seen([]),
@@ -51,7 +51,7 @@ internal sealed class ResourceBench : IFailoverEffects
 
     public ISmallTable Table { get; }
 
-    /// <summary>The bench after the first so many of <see cref="Operations"/>.</summary>
+    /// <summary>Creates a harness and applies the given number of leading <see cref="Operations"/> to it.</summary>
     public static ResourceBench After(uint rules, int operations)
     {
         var bench = new ResourceBench(rules);
@@ -78,10 +78,10 @@ internal sealed class ResourceBench : IFailoverEffects
         Settle();
     }
 
-    /// <summary>The table as it is sent to a member that needs it.</summary>
+    /// <summary>Serializes the resource table as it is sent to another member.</summary>
     public byte[] State() => Write(Table.Write);
 
-    /// <summary>The table as it is written to disk.</summary>
+    /// <summary>Serializes the resource table as it is written to disk.</summary>
     public byte[] DurableState() => Write(Table.WriteDurable);
 
     void IFailoverEffects.StartResource(ResourceSpec spec, ulong startNumber) => ArgumentNullException.ThrowIfNull(spec);
@@ -89,7 +89,7 @@ internal sealed class ResourceBench : IFailoverEffects
     void IFailoverEffects.StopResource(string name, ulong startNumber, TimeSpan? within) => ArgumentNullException.ThrowIfNull(name);
 
     void IFailoverEffects.SubmitOperation(ReadOnlySpan<byte> operation) =>
-        _ = Operation.Read(operation) ?? throw new BrokenPromiseException("the node submitted an unreadable operation");
+        _ = Operation.Read(operation) ?? throw new BrokenPromiseException("the node submitted an operation that cannot be parsed");
 
     void IFailoverEffects.OperationDone(ulong number)
     {
@@ -112,7 +112,7 @@ internal sealed class ResourceBench : IFailoverEffects
     }
 }
 
-/// <summary>Resource operations, applied to a live table. Afterwards another member must be able to read that table.</summary>
+/// <summary>Fuzzes resource operations by applying them to a live table. Another member must then be able to read that table's state.</summary>
 internal sealed class ResourceOperationTarget : OperationTarget
 {
     public override string Name => "resources/operations";
@@ -136,11 +136,11 @@ internal sealed class ResourceOperationTarget : OperationTarget
         var reader = new StateReader(bench.State()) { ProtocolVersion = rules };
         copy.Table.Read(ref reader);
         if (!reader.IsComplete || !copy.State().SequenceEqual(bench.State()))
-            throw new BrokenPromiseException("the copy of the table differs");
+            throw new BrokenPromiseException("the resource table state does not round-trip");
     }
 }
 
-/// <summary>The resource table from another member or from disk. First byte: the protocol version, plus 128 for the form on disk.</summary>
+/// <summary>Fuzzes the resource table state received from another member or read from disk. The first byte is the protocol version, plus 128 for the on-disk format.</summary>
 internal sealed class ResourceStateTarget : TableTarget
 {
     private const byte Durable = 128;
@@ -165,7 +165,7 @@ internal sealed class ResourceStateTarget : TableTarget
         if (selector >= Durable) bench.Table.ReadDurable(ref reader);
         else bench.Table.Read(ref reader);
 
-        if (reader.HasFailed && !before.SequenceEqual(bench.State())) throw new BrokenPromiseException("a refused state changed the table");
+        if (reader.HasFailed && !before.SequenceEqual(bench.State())) throw new BrokenPromiseException("a rejected state modified the resource table");
         if (reader.IsComplete) bench.BeginView();
         return reader.IsComplete;
     }

@@ -8,7 +8,7 @@ using CallStatus = global::Grpc.Core.Status;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>The details of a failed call, as any server may send them.</summary>
+/// <summary>Fuzzes the error details of a failed gRPC call, as any server could send them.</summary>
 internal sealed class RichErrorTarget : Target
 {
     public override string Name => "grpc/rich-error";

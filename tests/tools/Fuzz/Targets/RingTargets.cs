@@ -4,7 +4,7 @@ using Membership.Totem;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>What the targets of the ring's packets share: three nodes, one ring.</summary>
+/// <summary>Example values shared by the fuzz targets for ring packets: three nodes and their ring ids.</summary>
 internal static class RingExamples
 {
     public static NodeTable Table { get; } = new([new NodeId(1), new NodeId(2), new NodeId(3)]);
@@ -16,33 +16,33 @@ internal static class RingExamples
     public static byte[] Cut(byte[] buffer, int length) => buffer[1..length];
 }
 
-/// <summary>Writes what was read, reads that again and writes it again. Another table of nodes than ours is translated when it is read; what is written is in ours, and stays as it is.</summary>
-/// <param name="bytesMax">Of what is written.</param>
-/// <param name="write">Writes what was read.</param>
-/// <param name="readAgain">Reads into another instance.</param>
-/// <param name="writeAgain">Writes that one.</param>
+/// <summary>Checks that a parsed packet round-trips by writing it, parsing the result and writing it again. The first parse may translate a foreign node table, but from then on the bytes must not change.</summary>
+/// <param name="bytesMax">The maximum size of a written packet, in bytes.</param>
+/// <param name="write">Writes the parsed packet.</param>
+/// <param name="readAgain">Parses the written bytes into a second instance.</param>
+/// <param name="writeAgain">Writes the second instance.</param>
 internal sealed class SecondReading(int bytesMax, Writer write, Reader readAgain, Writer writeAgain)
 {
     private readonly byte[] _once = new byte[bytesMax];
     private readonly byte[] _twice = new byte[bytesMax];
 
-    /// <summary>Throws when what was read does not read again as itself.</summary>
-    /// <param name="what">That was read.</param>
+    /// <summary>Throws if the parsed packet does not round-trip.</summary>
+    /// <param name="what">The kind of packet, for the error message.</param>
     public void Check(string what)
     {
         var length = write(_once);
         if (!readAgain(_once.AsSpan(1, length - 1)) || writeAgain(_twice) != length || !_twice.AsSpan(0, length).SequenceEqual(_once.AsSpan(0, length)))
-            throw new BrokenPromiseException($"{what} that was read is not read again");
+            throw new BrokenPromiseException($"{what} was accepted but does not round-trip");
     }
 }
 
-/// <summary>Writes a packet with its kind byte; returns its length.</summary>
+/// <summary>Writes a packet, including its kind byte, and returns its length.</summary>
 internal delegate int Writer(Span<byte> buffer);
 
 /// <summary>Reads a packet without its kind byte.</summary>
 internal delegate bool Reader(ReadOnlySpan<byte> bytes);
 
-/// <summary>The ring's token behind its kind byte.</summary>
+/// <summary>Fuzzes the ring's token. The input excludes the kind byte.</summary>
 internal sealed class TokenTarget : Target
 {
     private readonly Token _token = new();
@@ -69,7 +69,7 @@ internal sealed class TokenTarget : Target
         {
             var length = _token.Write(_written);
             if (!input.SequenceEqual(_written.AsSpan(1, length - 1)) || !_again.TryRead(_written.AsSpan(1, length - 1)))
-                throw new BrokenPromiseException("a token that was read is written otherwise");
+                throw new BrokenPromiseException("a token was accepted but does not round-trip");
             return 0;
         }
 
@@ -101,7 +101,7 @@ internal sealed class TokenTarget : Target
     }
 }
 
-/// <summary>The commit token behind its kind byte.</summary>
+/// <summary>Fuzzes the commit token. The input excludes the kind byte.</summary>
 internal sealed class CommitTokenTarget : Target
 {
     private readonly CommitToken _token = new(RingExamples.Table);
@@ -158,7 +158,7 @@ internal sealed class CommitTokenTarget : Target
     }
 }
 
-/// <summary>A Join behind its kind byte.</summary>
+/// <summary>Fuzzes the Join message. The input excludes the kind byte.</summary>
 internal sealed class JoinTarget : Target
 {
     private readonly JoinMessage _join = new(RingExamples.Table);
@@ -205,7 +205,7 @@ internal sealed class JoinTarget : Target
     }
 }
 
-/// <summary>A numbered frame: header, pieces of messages, or a frame of an old ring inside.</summary>
+/// <summary>Fuzzes a sequenced data frame: a header followed by message pieces or by an encapsulated frame of an old ring.</summary>
 internal sealed class DataFrameTarget : Target
 {
     public override string Name => "totem/data-frame";
@@ -240,7 +240,7 @@ internal sealed class DataFrameTarget : Target
         var pieces = new PieceReader(frame.Body);
         var bytes = 0;
         while (pieces.TryNext(out var piece)) bytes += piece.Payload.Length;
-        if (pieces.IsMalformed || bytes > input.Length) throw new BrokenPromiseException("pieces of a frame that was read cannot be read");
+        if (pieces.IsMalformed || bytes > input.Length) throw new BrokenPromiseException("a frame was accepted but its pieces cannot be parsed");
         return 0;
     }
 

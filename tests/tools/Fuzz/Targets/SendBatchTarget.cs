@@ -7,14 +7,14 @@ using Level = Membership.Totem.DeliveryLevel;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>A client's request to send, which the daemon reads by hand: what it takes must be what the generated reader reads. First byte: bit 0 = in pieces.</summary>
+/// <summary>Fuzzes the daemon's hand-written parser for a client's send request. For any accepted input, it must agree with the generated protobuf reader. Bit 0 of the first byte splits the input into segments.</summary>
 internal sealed class SendBatchTarget : Target
 {
     public override string Name => "daemon/send-batch";
 
     public override IReadOnlyList<string> Reasons { get; } = ["taken by hand", "taken by the generated reader", "refused"];
 
-    // The payloads go into one block of the shared pool; the generated reader, beside it, makes an object for each.
+    // The hand-written parser copies the payloads into one pooled block. The generated reader, which runs for comparison, allocates an object per payload.
     public override long AllocationMax(int length) => (200L * length) + (16 * 1024);
 
     public override int RateMin => 10_000;
@@ -55,14 +55,14 @@ internal sealed class SendBatchTarget : Target
         if (session.Send is not { } batch) return 1;
         using (batch)
         {
-            if (Protobuf.Read(GroupRequest.Parser, bytes) is not { RequestCase: GroupRequest.RequestOneofCase.Send, Send: var send }) throw new BrokenPromiseException("taken, but no request");
-            if (send.Handle != batch.Handle || send.WithoutReceipts != batch.WithoutReceipts || (send.Level == DeliveryLevel.Safe) != (batch.Level == Level.Safe)) throw new BrokenPromiseException("read otherwise than written");
+            if (Protobuf.Read(GroupRequest.Parser, bytes) is not { RequestCase: GroupRequest.RequestOneofCase.Send, Send: var send }) throw new BrokenPromiseException("the hand-written parser accepted an input that is not a send request");
+            if (send.Handle != batch.Handle || send.WithoutReceipts != batch.WithoutReceipts || (send.Level == DeliveryLevel.Safe) != (batch.Level == Level.Safe)) throw new BrokenPromiseException("the two parsers returned different request fields");
             foreach (var payload in send.Payloads)
             {
-                if (!batch.TryReadNextPayload(out var taken) || !taken.Span.SequenceEqual(payload.Span)) throw new BrokenPromiseException("another payload");
+                if (!batch.TryReadNextPayload(out var taken) || !taken.Span.SequenceEqual(payload.Span)) throw new BrokenPromiseException("the two parsers returned different payloads");
             }
 
-            return batch.TryReadNextPayload(out _) ? throw new BrokenPromiseException("a payload too many") : 0;
+            return batch.TryReadNextPayload(out _) ? throw new BrokenPromiseException("the hand-written parser returned an extra payload") : 0;
         }
     }
 
@@ -70,7 +70,7 @@ internal sealed class SendBatchTarget : Target
 
     private static Seed Of(string name, byte selector, GroupRequest request) => new(name, [selector, .. request.ToByteArray()]);
 
-    /// <summary>The same bytes in three pieces.</summary>
+    /// <summary>Splits the bytes into a sequence of three segments.</summary>
     private static ReadOnlySequence<byte> Pieces(byte[] bytes)
     {
         var first = new Piece(bytes.AsMemory(0, 1), 0);

@@ -7,10 +7,10 @@ using Membership.Quorum;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>Two files of the state directory, at their worst.</summary>
+/// <summary>Example records and helpers for fuzzing the two files in the state directory.</summary>
 internal static class Records
 {
-    /// <summary>Terms of 10 bytes on the disk become entries of 24 and lists that double; the files are this node's own, under a checksum.</summary>
+    /// <summary>Returns the memory bound for a quorum record. A 10-byte voting configuration entry on disk takes 24 bytes in a list that doubles as it grows. The files are written by this node and protected by a checksum.</summary>
     public static long AllocationMax(int length) => (40L * length) + 4096;
 
     public static QuorumRecord Small { get; } = new(7, [new NodeId(1), new NodeId(2)], VotingConfiguration.Initial, [], 3);
@@ -23,21 +23,21 @@ internal static class Records
         },
         [new VotingConfiguration(6, [], [], 5, []), new VotingConfiguration(8, [new Voter(new NodeId(2), 1)], [], 0, [new NodeId(2)])], 12);
 
-    /// <summary>One of an older version is written with more than it had, so the bytes need not be the same.</summary>
+    /// <summary>Checks that a record round-trips. The original input is not compared, because a record from an older version is written with additional fields.</summary>
     public static bool ReadsAsWritten(QuorumRecord record)
     {
         var bytes = record.Encode();
         return QuorumRecord.Decode(bytes) is { } again && again.Encode().AsSpan().SequenceEqual(bytes);
     }
 
-    /// <summary>Makes the checksum at the end right.</summary>
+    /// <summary>Recomputes the checksum at the end of a state file.</summary>
     public static void Sum(Span<byte> file)
     {
         if (file.Length >= SHA256.HashSizeInBytes) SHA256.HashData(file[..^SHA256.HashSizeInBytes], file[^SHA256.HashSizeInBytes..]);
     }
 }
 
-/// <summary>A reservation of ring sequences.</summary>
+/// <summary>Fuzzes the state file that reserves ring sequence numbers.</summary>
 internal sealed class ReservationTarget : Target
 {
     private const int Bytes = 56;
@@ -59,13 +59,13 @@ internal sealed class ReservationTarget : Target
     public override int Run(ReadOnlySpan<byte> input)
     {
         if (StateDirectory.ReservationFile.TryDecode(input, out var generation, out var reservation))
-            return input.SequenceEqual(StateDirectory.ReservationFile.Encode(generation, reservation)) ? 0 : throw new BrokenPromiseException("a reservation that was read is written otherwise");
+            return input.SequenceEqual(StateDirectory.ReservationFile.Encode(generation, reservation)) ? 0 : throw new BrokenPromiseException("a reservation was accepted but does not round-trip");
         if (input.Length != Bytes) return 1;
         return input.StartsWith("MBRRING1"u8) ? 3 : 2;
     }
 }
 
-/// <summary>Quorum's record as a file.</summary>
+/// <summary>Fuzzes the state file that holds the quorum record.</summary>
 internal sealed class QuorumFileTarget : Target
 {
     public override string Name => "state/quorum";
@@ -85,7 +85,7 @@ internal sealed class QuorumFileTarget : Target
     public override int Run(ReadOnlySpan<byte> input)
     {
         if (StateDirectory.QuorumFile.TryDecode(input, out var generation, out var record))
-            return Records.ReadsAsWritten(record) ? 0 : throw new BrokenPromiseException($"a record that was read in generation {generation} does not read as it is written");
+            return Records.ReadsAsWritten(record) ? 0 : throw new BrokenPromiseException($"a quorum record of generation {generation} was accepted but does not round-trip");
         if (input.Length < 48) return 1;
         if (!input.StartsWith("MBRQUOR1"u8)) return 2;
         Span<byte> sum = stackalloc byte[SHA256.HashSizeInBytes];
@@ -94,7 +94,7 @@ internal sealed class QuorumFileTarget : Target
     }
 }
 
-/// <summary>Quorum's record without the file around it, as reports carry it.</summary>
+/// <summary>Fuzzes the quorum record without its file envelope, as quorum reports carry it.</summary>
 internal sealed class QuorumRecordTarget : Target
 {
     public override string Name => "quorum/record";
@@ -113,16 +113,16 @@ internal sealed class QuorumRecordTarget : Target
     public override int Run(ReadOnlySpan<byte> input)
     {
         if (QuorumRecord.Decode(input) is not { } record) return 1;
-        return Records.ReadsAsWritten(record) ? 0 : throw new BrokenPromiseException("a record that was read does not read as it is written");
+        return Records.ReadsAsWritten(record) ? 0 : throw new BrokenPromiseException("a quorum record was accepted but does not round-trip");
     }
 }
 
-/// <summary>The cluster's keys.</summary>
+/// <summary>Fuzzes the cluster key file.</summary>
 internal sealed class KeyFileTarget : Target
 {
     private static readonly string[] Beginnings =
     [
-        "the line has", "the first word is not a key id", "the second word of key", "the secret of key", "key id", "key ", "the key file has",
+        "the line has", "the first field is not a key id", "the second field of key", "the secret of key", "key id", "key ", "the key file has",
     ];
 
     public override string Name => "files/keys";
@@ -132,7 +132,7 @@ internal sealed class KeyFileTarget : Target
 
     public override bool IsText => true;
 
-    // Each mistake is a sentence for the operator; at most 100 are kept (ConfigurationErrorList.Max).
+    // Each error allocates a message for the operator. At most 100 errors are kept (ConfigurationErrorList.Max).
     public override long AllocationMax(int length) => (4L * length) + (100 * 1024);
 
     public override IReadOnlyList<byte[]> Words { get; } = [.. new[] { "active", "accepted", "1", "255", "256", "0", "#", "\n", "  ", "\t", "=" }.Select(word => System.Text.Encoding.ASCII.GetBytes(word))];
@@ -161,8 +161,8 @@ internal sealed class KeyFileTarget : Target
     {
         var mistakes = new ConfigurationErrorList("cluster.key");
         var keys = KeyFile.Parse("cluster.key", input, mistakes);
-        if (mistakes.IsEmpty) return keys.Count(key => key.Active) == 1 ? 0 : throw new BrokenPromiseException("keys without exactly one active");
-        if (keys.Count != 0) throw new BrokenPromiseException("keys and mistakes");
+        if (mistakes.IsEmpty) return keys.Count(key => key.Active) == 1 ? 0 : throw new BrokenPromiseException("a key file was accepted without exactly one active key");
+        if (keys.Count != 0) throw new BrokenPromiseException("the parser returned both keys and errors");
         var text = mistakes.Errors[0].Text;
         if (text.Contains("is not random", StringComparison.Ordinal)) return 8;
         return 1 + Array.FindIndex(Beginnings, beginning => text.StartsWith(beginning, StringComparison.Ordinal));

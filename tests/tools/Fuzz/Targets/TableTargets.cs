@@ -4,12 +4,12 @@ using Membership.Quorum;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>Bytes for a replicated table. The first byte selects the protocol version.</summary>
+/// <summary>Base class for fuzzing the input of a replicated table. The first byte selects the protocol version.</summary>
 internal abstract class TableTarget : Target
 {
     public override IReadOnlyList<string> Reasons { get; } = ["read", "refused"];
 
-    // Each run builds its own tables, and every operation makes a new snapshot of the state.
+    // Each execution builds its own tables, and every operation creates a new snapshot of the state.
     public override long AllocationMax(int length) => (20_000L * length) + (512 * 1024);
 
     public override int LengthMax => 2048;
@@ -18,23 +18,23 @@ internal abstract class TableTarget : Target
 
     public override int Weight => 2;
 
-    /// <summary>The protocol versions of the seeds.</summary>
+    /// <summary>The protocol versions for which seed inputs are generated.</summary>
     protected static IEnumerable<uint> Versions => [0, QuorumOptions.ThirdRules];
 
     public override int Run(ReadOnlySpan<byte> input) => !input.IsEmpty && Read(input[0], input[1..]) ? 0 : 1;
 
     protected static uint VersionOf(byte selector) => selector % 128u % (QuorumOptions.NewestRules + 1);
 
-    /// <summary>False when the product refuses the bytes.</summary>
+    /// <summary>Passes the bytes to the table. Returns false if the product rejects them.</summary>
     protected abstract bool Read(byte selector, ReadOnlySpan<byte> bytes);
 }
 
-/// <summary>A sequence of operations from nodes 1 and 2. Each has one byte for its sender and one for its length before it.</summary>
+/// <summary>Base class for fuzzing a sequence of operations from nodes 1 and 2. Each operation is preceded by a sender byte and a length byte.</summary>
 internal abstract class OperationTarget : TableTarget
 {
     private const int OperationsMax = 40;
 
-    /// <summary>One operation of each kind.</summary>
+    /// <summary>One encoded operation of each kind.</summary>
     protected abstract IEnumerable<byte[]> Examples { get; }
 
     public override IReadOnlyList<byte[]> Words => [.. Examples.Select(Framed)];
@@ -54,15 +54,15 @@ internal abstract class OperationTarget : TableTarget
         }
 
         var understood = operations.Select(operation => Reencode(operation.Bytes)).OfType<byte[]>().ToList();
-        if (!understood.TrueForAll(once => Reencode(once)?.SequenceEqual(once) == true)) throw new BrokenPromiseException("no round trip");
+        if (!understood.TrueForAll(once => Reencode(once)?.SequenceEqual(once) == true)) throw new BrokenPromiseException("an accepted operation does not round-trip");
         Apply(VersionOf(selector), operations);
         return understood.Count == operations.Count;
     }
 
-    /// <summary>Parses and writes an operation; null when it is refused.</summary>
+    /// <summary>Parses an operation and serializes it again. Returns null if the operation is rejected.</summary>
     protected abstract byte[]? Reencode(byte[] operation);
 
-    /// <summary>Applies all operations to a new table, the refused ones too.</summary>
+    /// <summary>Applies all operations to a new table, including those that the parser rejects.</summary>
     protected abstract void Apply(uint rules, List<(NodeId Sender, byte[] Bytes)> operations);
 
     private static byte[] Framed(byte[] operation) => [1, checked((byte)operation.Length), .. operation];

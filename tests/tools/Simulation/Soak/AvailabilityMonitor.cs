@@ -4,7 +4,7 @@ using Membership.Virtual;
 namespace Membership.Simulation.Soak;
 
 /// <summary>
-/// Checks that lasting faults cost no more than they must: healthy resources keep running, and a healthy majority keeps quorum.
+/// Checks that persistent faults cause no unnecessary outage: healthy resources keep running, and a healthy majority keeps quorum.
 /// </summary>
 internal sealed class AvailabilityMonitor(World world, SoakSettings settings)
 {
@@ -16,14 +16,14 @@ internal sealed class AvailabilityMonitor(World world, SoakSettings settings)
     private int? _calmViews;
     private long _lastServed;
 
-    /// <summary>Called at short intervals while the faults last.</summary>
+    /// <summary>Checks availability. Called at short intervals while the faults last.</summary>
     public void Check()
     {
         var isServed = world.Hosts.Any(static host => host.Works(SoakSettings.Address));
         if (isServed) _lastServed = world.Now;
         if (world.Now < _firstDisruption) CheckUndisturbed();
 
-        // Hold-down keeps a flapping node out for a minute, and a fencing operation may have to time out.
+        // The limit is generous, because hold-down excludes a flapping node for a minute and a fencing operation may have to time out.
         var limit = (5 * Minute) + (3 * settings.ViewChange) + (long)(3 * (settings.World.Power?.OffWithin.TotalNanoseconds ?? 0));
         if (_isMajorityHealthy && _calmViews is not null && world.Now - _lastServed > limit)
             throw new PromiseBrokenException("I52",
@@ -31,7 +31,7 @@ internal sealed class AvailabilityMonitor(World world, SoakSettings settings)
     }
 
     /// <summary>
-    /// Once the cluster has formed, failing resources, probes, links and fence devices change no view and stop no other resource.
+    /// Checks that once the cluster has formed, failures of resources, probes, links and fence devices neither change the view nor stop other resources.
     /// </summary>
     private void CheckUndisturbed()
     {
@@ -40,14 +40,14 @@ internal sealed class AvailabilityMonitor(World world, SoakSettings settings)
             _calmViews = world.History.RegularViews;
         if (_calmViews is not { } views) return;
         if (world.History.RegularViews != views)
-            throw new PromiseBrokenException("I15", "the view changed, and no fault gives a reason for it");
+            throw new PromiseBrokenException("I15", "the view changed although no injected fault explains it");
         if (!Runs(SoakSettings.Address) || !Runs(SoakSettings.Database))
-            throw new PromiseBrokenException("I52", "a healthy resource has stopped, and no fault gives a reason for it");
+            throw new PromiseBrokenException("I52", "a healthy resource stopped although no injected fault explains it");
     }
 
     private bool Runs(string resource) => world.Hosts.Any(host => host.Works(resource));
 
-    /// <summary>The nodes that no disrupting fault touches have more than half of the votes.</summary>
+    /// <summary>Returns whether the nodes unaffected by disruptive faults have more than half of the votes.</summary>
     private static bool IsMajorityHealthy(SoakSettings settings)
     {
         var nodes = settings.World.Nodes;

@@ -4,7 +4,7 @@ using Membership.Virtual.Witness;
 
 namespace Membership.Simulation.Soak;
 
-/// <summary>Begins the lasting faults of a run at their times, and repairs them all at its end.</summary>
+/// <summary>Injects the persistent faults of a soak run at their scheduled times, and repairs them all at the end of the run.</summary>
 internal sealed class FaultInjector(World world, SoakSettings settings, VirtualWitness? witness, SeededRandom random)
 {
     private const long RestartDelay = 1_000_000_000;
@@ -19,7 +19,7 @@ internal sealed class FaultInjector(World world, SoakSettings settings, VirtualW
     }
 
     /// <summary>
-    /// Repairs everything and starts every node. May be repeated: a fencing operation that was under way still takes effect.
+    /// Repairs all faults and starts every node. May be called repeatedly, because a fencing operation in progress can still power a host off.
     /// </summary>
     public void Repair()
     {
@@ -88,7 +88,7 @@ internal sealed class FaultInjector(World world, SoakSettings settings, VirtualW
         });
     }
 
-    /// <summary>Turns something on and off until the repair.</summary>
+    /// <summary>Turns a fault on and off alternately until the faults are repaired.</summary>
     private void Alternate(long onFor, long offFor, Action<bool> turn, bool isOn = true)
     {
         if (_isRepaired) return;

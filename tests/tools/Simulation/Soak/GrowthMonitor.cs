@@ -5,30 +5,30 @@ using Membership.Virtual;
 namespace Membership.Simulation.Soak;
 
 /// <summary>
-/// Finds collections in a node that grow for as long as a fault lasts. Walks the node's fields by reflection, so a new one is covered.
+/// Detects leaks: collections in a node that keep growing while a fault lasts. Walks the node's fields by reflection, so new fields are covered automatically.
 /// </summary>
 internal sealed class GrowthMonitor
 {
-    /// <summary>A collection that was larger at so many checks in a row, and has <see cref="SuspiciousCount"/> items, leaks.</summary>
+    /// <summary>A collection counts as a leak if it grew at this many consecutive checks and has at least <see cref="SuspiciousCount"/> items.</summary>
     private const int RisesMax = 7;
 
     private const int SuspiciousCount = 50;
 
     /// <summary>
-    /// Fields with a limit of their own that takes days to reach: 2 MiB of decisions, 256 ended sessions, a window of frames.
+    /// Fields that are exempt because they have their own limit, which takes days to reach: 2 MiB of decisions, 256 ended sessions and one window of frames.
     /// </summary>
-    private static readonly string[] Exempt = ["DecisionLog._views", "LinkLayer._ended", "FramePool._free"];
+    private static readonly string[] Exempt = ["DecisionLog._views", "LinkLayer._endedSessions", "FramePool._free"];
 
     private Dictionary<(int Node, int Generation, string Field), (int Count, int Rises)> _sizes = [];
 
-    /// <summary>Items in all collections of the largest node at the last check.</summary>
+    /// <summary>The total number of items in the collections of the largest node at the last check.</summary>
     public int Items { get; private set; }
 
     /// <summary>Measures all running nodes.</summary>
     public void Check(World world) =>
         Check(from host in world.Hosts let node = host.Node where node is not null select (host.Position, host.Generation, (object)node));
 
-    /// <summary>Measures these objects; one with the same position and generation as before is compared with its earlier sizes.</summary>
+    /// <summary>Measures these objects, and compares each with the earlier sizes recorded for the same position and generation.</summary>
     public void Check(IEnumerable<(int Position, int Generation, object Root)> nodes)
     {
         Dictionary<(int, int, string), (int, int)> sizes = [];
@@ -51,7 +51,7 @@ internal sealed class GrowthMonitor
         _sizes = sizes;
     }
 
-    /// <summary>Items by the field that holds their collection.</summary>
+    /// <summary>Counts the collection items reachable from an object, grouped by the field that holds the collection.</summary>
     private static Dictionary<string, int> Measure(object root)
     {
         Dictionary<string, int> counts = [];

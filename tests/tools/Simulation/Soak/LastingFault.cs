@@ -4,72 +4,72 @@ using Membership.Virtual;
 
 namespace Membership.Simulation.Soak;
 
-/// <summary>Faults that nobody repairs before the end of a soak run.</summary>
+/// <summary>The kinds of persistent faults, which are not repaired until the end of a soak run.</summary>
 internal enum LastingFaultKind
 {
-    /// <summary>A resource fails on every node, a period after each start.</summary>
+    /// <summary>A resource fails on every node, one period after each start.</summary>
     FailsEverywhere,
 
-    /// <summary>Another resource fails on the node and on all with a higher id.</summary>
+    /// <summary>A second resource fails on the target node and on all nodes with a higher id.</summary>
     FailsOnSomeNodes,
 
-    /// <summary>A probe on the node changes its result each period.</summary>
+    /// <summary>A health check (probe) on the target node changes its result every period.</summary>
     FlappingProbe,
 
-    /// <summary>The node's fence devices do not answer.</summary>
+    /// <summary>The target node's fence devices do not respond.</summary>
     DeadFenceDevice,
 
-    /// <summary>One of the node's several links is down.</summary>
+    /// <summary>One of the target node's redundant links is down.</summary>
     DeadLink,
 
-    /// <summary>The node does not reach the witness.</summary>
+    /// <summary>The target node cannot reach the witness.</summary>
     UnreachableWitness,
 
-    /// <summary>The node has no power.</summary>
+    /// <summary>The target node has no power.</summary>
     NodeDown,
 
-    /// <summary>The node and all with a lower id are cut off from the others.</summary>
+    /// <summary>The target node and all nodes with a lower id are partitioned from the others.</summary>
     Partition,
 
-    /// <summary>Nothing that the node sends reaches the next one.</summary>
+    /// <summary>No datagram from the target node reaches the node with the next id.</summary>
     OneWayCut,
 
-    /// <summary>No write to the node's disk completes.</summary>
+    /// <summary>Writes to the target node's disk never complete.</summary>
     FailingDisk,
 
-    /// <summary>The node loses or regains all links each period.</summary>
+    /// <summary>The target node alternately loses and regains all links, once per period.</summary>
     FlappingNode,
 
-    /// <summary>The node's daemon crashes each period and is restarted a second later.</summary>
+    /// <summary>The target node's daemon crashes every period and is restarted a second later.</summary>
     CrashLoop,
 
     /// <summary>The network loses two percent of all datagrams.</summary>
     LossyNetwork,
 
-    /// <summary>An exclusive resource fails on every node a period after each start, and cannot be stopped.</summary>
+    /// <summary>An exclusive resource fails on every node one period after each start, and cannot be stopped.</summary>
     StopFails,
 }
 
-/// <summary>One lasting fault.</summary>
-/// <param name="Kind">What is broken.</param>
-/// <param name="At">When it begins, in nanoseconds.</param>
-/// <param name="Node">Position of the node, where the kind has one.</param>
-/// <param name="Period">In nanoseconds, where the kind has one.</param>
+/// <summary>One persistent fault of a soak run.</summary>
+/// <param name="Kind">The kind of fault.</param>
+/// <param name="At">The virtual time at which the fault starts, in nanoseconds.</param>
+/// <param name="Node">The index of the target node, for kinds that have one.</param>
+/// <param name="Period">The fault's period in nanoseconds, for kinds that have one.</param>
 internal sealed record LastingFault(LastingFaultKind Kind, long At, int Node, long Period)
 {
     private const double Second = 1e9;
 
     /// <summary>
-    /// What one failure of a resource or one change of the view costs on each node, in simulator events of the same processor time.
+    /// The CPU cost per node of one resource failure and of one view change, expressed as an equivalent number of simulator events.
     /// </summary>
     private const double FailureCost = 400;
     private const double ViewCost = 2500;
 
-    /// <summary>It may change views or keep healthy resources from running.</summary>
+    /// <summary>Whether this fault may cause view changes or prevent healthy resources from running.</summary>
     public bool Disrupts => Kind >= LastingFaultKind.NodeDown;
 
     /// <summary>
-    /// Every run has a resource that fails everywhere, and up to four more faults. They begin in the first fifth of the run.
+    /// Generates the faults of a run: a resource that fails on every node, and up to four more faults. All start in the first fifth of the run.
     /// </summary>
     public static IReadOnlyList<LastingFault> Draw(WorldOptions world, TimeSpan duration, long budget, SeededRandom random)
     {
@@ -99,14 +99,14 @@ internal sealed record LastingFault(LastingFaultKind Kind, long At, int Node, lo
         _ => true,
     };
 
-    /// <param name="share">The shortest period at which something that costs one event on each node fits the budget.</param>
+    /// <param name="share">The shortest period that fits the budget for a fault that costs one event per node.</param>
     private static double DrawPeriod(LastingFaultKind kind, WorldOptions world, double share, SeededRandom random)
     {
         var linkDown = world.LinkDown.TotalNanoseconds;
         var tries = world.Nodes * (world.Resources.Single(static spec => spec.Name == SoakSettings.Broken).Restarts + 1);
         return kind switch
         {
-            // A round of tries and the minute that follows it share the cost.
+            // The cost is spread over one round of start attempts and the one-minute pause that follows it.
             LastingFaultKind.FailsEverywhere =>
                 Math.Max(random.LogBetween(0.05, 10) * Second, (FailureCost * share) - (60 * Second / tries)),
             LastingFaultKind.FailsOnSomeNodes or LastingFaultKind.FlappingProbe =>

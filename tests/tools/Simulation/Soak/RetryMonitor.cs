@@ -4,7 +4,7 @@ using Membership.Virtual;
 namespace Membership.Simulation.Soak;
 
 /// <summary>
-/// Checks the documented pace of retries: a resource that failed everywhere is tried again after 2 s, 4 s and so on up to a minute.
+/// Checks the documented retry backoff: a resource that failed on all nodes is retried after 2 s, 4 s and so on, up to one minute.
 /// </summary>
 internal sealed class RetryMonitor(World world, SoakSettings settings)
 {
@@ -12,38 +12,38 @@ internal sealed class RetryMonitor(World world, SoakSettings settings)
     private const long FirstPause = 2 * Second;
     private const long PauseMax = 60 * Second;
 
-    /// <summary>The clocks of the nodes differ from the simulator's by less than this share.</summary>
+    /// <summary>An upper bound on the relative difference between a node's clock rate and the simulator's.</summary>
     private const double ClockError = 0.12;
 
     private readonly Wait[] _waits = [.. world.Hosts.Select(static _ => new Wait())];
 
-    /// <summary>Retries seen by the node that saw most.</summary>
+    /// <summary>The highest number of retries that any one node has observed.</summary>
     public int Retries => _waits.Max(static wait => wait.Retries);
 
-    /// <summary>What one node has seen of the resource.</summary>
+    /// <summary>One node's observations of the failing resource.</summary>
     private sealed class Wait
     {
         public int Generation { get; set; }
 
         public ulong Era { get; set; }
 
-        /// <summary>Of the start after which it had failed everywhere; 0 while it is not failed.</summary>
+        /// <summary>The number of the start after which the resource had failed on all nodes, or 0 while it is not in the failed state.</summary>
         public ulong StartNumber { get; set; }
 
         public long Since { get; set; }
 
-        /// <summary>Nanoseconds of this wait that the node spent in a working primary view.</summary>
+        /// <summary>The time that the node spent in a working primary view during this wait, in nanoseconds.</summary>
         public long InPrimary { get; set; }
 
         public bool HasViewChanged { get; set; }
 
-        /// <summary>The next pause is at least this long, as far as retries in this view show.</summary>
+        /// <summary>The minimum length of the next backoff pause, based on the retries observed in this view.</summary>
         public long PauseMin { get; set; }
 
         public int Retries { get; set; }
     }
 
-    /// <summary>A node reports the state of the resources.</summary>
+    /// <summary>Records the resource state that a node reports.</summary>
     public void Observe(Host host, FailoverState state)
     {
         if (!state.IsPrimary || state.Resources.FirstOrDefault(static each => each.Spec.Name == SoakSettings.Broken) is not { } resource)
@@ -57,7 +57,7 @@ internal sealed class RetryMonitor(World world, SoakSettings settings)
         (wait.StartNumber, wait.Since, wait.InPrimary, wait.HasViewChanged) = (failed, world.Now, 0, false);
     }
 
-    /// <summary>Called every <paramref name="interval"/> nanoseconds: no retry is overdue.</summary>
+    /// <summary>Checks that no retry is overdue. Called every <paramref name="interval"/> nanoseconds.</summary>
     public void Check(long interval)
     {
         foreach (var host in world.Hosts)
@@ -67,7 +67,7 @@ internal sealed class RetryMonitor(World world, SoakSettings settings)
                 continue;
             if (node.Replication.LeaseExpiresAt > host.Local) wait.InPrimary += interval;
 
-            // A node that joins as the first member may begin a pause of its own just before the others would have ended theirs.
+            // A node that joins as the first member may start its own pause just before the others would have ended theirs, which doubles the wait.
             var limit = ((wait.HasViewChanged ? 2 : 1) * PauseMax * (1 + ClockError)) + (2 * interval) + settings.ViewChange;
             if (wait.InPrimary > limit) throw Broken(host, $"has seen no retry for {wait.InPrimary / Second} s");
         }
@@ -78,13 +78,13 @@ internal sealed class RetryMonitor(World world, SoakSettings settings)
         wait.Retries++;
         if (wait.HasViewChanged || wait.Since < settings.Faults[0].At) return;
         var pause = world.Now - wait.Since;
-        // Then this node may hear of a failure much later than the first member.
+        // With disruptive faults, this node may learn of a failure much later than the first member does.
         var isLossy = settings.Faults.Any(static fault => fault.Disrupts);
         if (pause < (wait.PauseMin * (1 - ClockError)) - (isLossy ? settings.ViewChange : Second))
-            throw Broken(host, $"saw a retry after {pause / 1e9:F1} s where the pause had grown to {wait.PauseMin / Second} s");
+            throw Broken(host, $"saw a retry after {pause / 1e9:F1} s although the backoff had grown to {wait.PauseMin / Second} s");
         wait.PauseMin = Math.Min(2 * Math.Max(wait.PauseMin, FirstPause), PauseMax);
     }
 
     private static PromiseBrokenException Broken(Host host, string what) =>
-        new("retry pace", $"{SoakSettings.Broken} has failed everywhere, and node {host.Id} {what}");
+        new("retry backoff", $"{SoakSettings.Broken} has failed on all nodes, and node {host.Id} {what}");
 }

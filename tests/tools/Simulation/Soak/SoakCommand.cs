@@ -4,18 +4,18 @@ using Membership.Virtual;
 
 namespace Membership.Simulation.Soak;
 
-/// <summary>The <c>--soak</c> option: runs seeds and prints their progress.</summary>
+/// <summary>Implements the <c>--soak</c> option: runs the seeds and prints their progress.</summary>
 internal static class SoakCommand
 {
-    /// <summary>Millions of events in a run of six hours; longer runs get more, shorter ones the same.</summary>
+    /// <summary>The default event budget of a six-hour run, in millions. Much longer runs get more, and shorter runs get the same.</summary>
     private const double BudgetOfSixHours = 12;
 
-    /// <summary>Even the slowest timing needs about this many millions of events a day.</summary>
+    /// <summary>The event budget per virtual day, in millions. Even the slowest timing needs about this many.</summary>
     private const double BudgetOfDay = 8;
 
     private static readonly TimeSpan DurationMax = TimeSpan.FromDays(3650);
 
-    /// <summary>Returns the exit code: 1 if a run failed.</summary>
+    /// <summary>Runs the soak seeds and returns the exit code, which is 1 if any run failed.</summary>
     public static int Run(CommandOptions options, IEnumerable<ulong> seeds)
     {
         var duration = Duration(options, "soak") ?? TimeSpan.Zero;
@@ -53,6 +53,6 @@ internal static class SoakCommand
         return seconds > 0 && double.TryParse(text[..^1], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number)
             && number * seconds <= DurationMax.TotalSeconds
             ? TimeSpan.FromSeconds(number * seconds)
-            : throw new UsageException($"--{name} {text}: a time of at most ten years is needed, such as 90s, 30m, 6h or 7d");
+            : throw new UsageException($"--{name} {text}: expected a duration of at most ten years, such as 90s, 30m, 6h or 7d");
     }
 }

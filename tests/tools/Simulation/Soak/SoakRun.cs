@@ -9,15 +9,14 @@ using Membership.Virtual.Witness;
 namespace Membership.Simulation.Soak;
 
 /// <summary>
-/// One soak run: hours or days of virtual time with faults that nobody repairs, then a repair after which all must be well.
+/// One soak run: hours or days of virtual time with persistent faults, followed by a repair after which the cluster must recover fully.
 /// </summary>
 /// <remarks>
-/// The run has twelve or more periods. Each begins with some messages and locks, and ends with a check of the history so far, which is
-/// then dropped.
+/// The run has twelve or more periods. Each period starts with some message and lock traffic. It ends with a check of the history so far, which is then discarded.
 /// </remarks>
 internal sealed class SoakRun
 {
-    /// <summary>A shorter run would have no quiet time between its bursts of traffic.</summary>
+    /// <summary>The minimum duration of a soak run. A shorter run would have no quiet time between its bursts of traffic.</summary>
     public static readonly TimeSpan DurationMin = TimeSpan.FromMinutes(30);
 
     private const long Second = 1_000_000_000;
@@ -28,7 +27,7 @@ internal sealed class SoakRun
     private const int ProgressLines = 6;
     private const int UsersMax = 3;
 
-    /// <summary>A history that could not be cut before it reached this size fails the run.</summary>
+    /// <summary>The maximum size of the history. The run fails if the history reaches this size before it can be checked and truncated.</summary>
     private const int HistorySizeMax = 1_000_000;
 
     private readonly SoakSettings _settings;
@@ -39,11 +38,11 @@ internal sealed class SoakRun
     private readonly RetryMonitor _retries;
     private readonly AvailabilityMonitor _availability;
     private readonly GrowthMonitor _growth = new();
-    private readonly int[] _joined;   // by node: the generation that joined the group
+    private readonly int[] _joined;   // per node, the daemon generation that joined the group
     private (long From, Action<string> Sink)? _trace;
 
-    /// <param name="settings">What to run.</param>
-    /// <param name="progress">Gets the settings, a few lines of progress and the outcome.</param>
+    /// <param name="settings">The configuration and faults of the run.</param>
+    /// <param name="progress">Receives the settings, a few progress lines and the outcome.</param>
     public SoakRun(SoakSettings settings, Action<string> progress)
     {
         (_settings, _progress, _random) = (settings, progress, new SeededRandom(settings.Seed).Fork(41));
@@ -60,16 +59,16 @@ internal sealed class SoakRun
         _joined = new int[settings.World.Nodes];
     }
 
-    /// <summary>Retries of the resource that fails everywhere.</summary>
+    /// <summary>The number of retries of the resource that fails on every node.</summary>
     public int Retries => _retries.Retries;
 
-    /// <summary>Segments of the history that were checked and dropped.</summary>
+    /// <summary>The number of history segments that were checked and discarded.</summary>
     public int Segments { get; private set; }
 
-    /// <summary>Traces everything from a virtual time on. The run itself does not change.</summary>
+    /// <summary>Enables tracing from the given virtual time on. Tracing does not affect the run.</summary>
     public void TraceFrom(TimeSpan time, Action<string> trace) => _trace = ((long)time.TotalNanoseconds, trace);
 
-    /// <summary>Returns what was violated; empty if the run passed.</summary>
+    /// <summary>Executes the run and returns its violations. The list is empty if the run passed.</summary>
     public IReadOnlyList<Violation> Run()
     {
         _progress(_settings.ToString());
@@ -91,7 +90,7 @@ internal sealed class SoakRun
 
     private void Start()
     {
-        // The turns of a pair that fences rely on clocks as good as quartz; leases allow for rates that differ by a fifth.
+        // In two-node mode, the fencing turns require quartz-accurate clocks. Leases tolerate clock rates that differ by 20 %.
         var driftMax = (_settings.World.Power is null || _settings.Quorum.Mode != QuorumMode.TwoNode) && _random.Chance(0.3)
             ? 90_000
             : 200;
@@ -106,7 +105,7 @@ internal sealed class SoakRun
         _faults.Schedule();
     }
 
-    /// <summary>False: the history shows a violation.</summary>
+    /// <summary>Runs the phase with faults. Returns false if the history shows a violation.</summary>
     private bool Endure()
     {
         var end = (long)_settings.Duration.TotalNanoseconds;
@@ -123,7 +122,7 @@ internal sealed class SoakRun
             }
 
             if (_world.History.Size > HistorySizeMax)
-                throw new PromiseBrokenException("growth", "the cluster has not been quiet for long enough to cut its history");
+                throw new PromiseBrokenException("growth", "the cluster was never quiet for long enough to truncate its history");
             if (period > 1) SendTraffic();
             while (_world.Now < periodEnd)
             {
@@ -151,7 +150,7 @@ internal sealed class SoakRun
         return _world.RunTo(_world.Now + time) && _world.History.Violations.Count == 0;
     }
 
-    /// <summary>Up to three nodes send to the ring and to a group, and use locks for a moment.</summary>
+    /// <summary>Has up to three nodes send to the ring and to a group, and use locks briefly.</summary>
     private void SendTraffic()
     {
         foreach (var host in _world.Hosts.Take(UsersMax).Where(static host => host is { IsRunning: true, View: not null }))
@@ -169,7 +168,7 @@ internal sealed class SoakRun
         }
     }
 
-    /// <summary>After the repair the nodes form one view and run every resource, whatever the faults have left behind.</summary>
+    /// <summary>Repairs all faults, and checks that the nodes form one view and run every resource, whatever state the faults left behind.</summary>
     private void Recover()
     {
         _world.ResourcesChanged = null;
@@ -208,5 +207,5 @@ internal sealed class SoakRun
         $"{state} at {_world.Now / 3600e9:F2} h ({_world.Now / Second} s): " +
         $"{_world.EventsDone / 1e6:F1} M events, {_world.History.RegularViews} views, {Retries} retries, " +
         $"{_world.PowerTally.SwitchedOff} fenced, {Segments} segments, history {_world.History.Size}, node {_growth.Items} items; " +
-        $"process: {Environment.CpuUsage.TotalTime.TotalSeconds:F1} s of processor, heap {GC.GetTotalMemory(false) >> 20} MiB"));
+        $"process: {Environment.CpuUsage.TotalTime.TotalSeconds:F1} s of CPU time, heap {GC.GetTotalMemory(false) >> 20} MiB"));
 }

@@ -7,46 +7,46 @@ using Membership.Virtual;
 
 namespace Membership.Simulation.Soak;
 
-/// <summary>The configuration and the faults of one soak run, drawn from the ranges in docs/operating/configuration.md.</summary>
-/// <remarks>A fifth of all numbers is the lower or the upper limit of its range; the rest is spread on a logarithmic scale.</remarks>
+/// <summary>The configuration and faults of one soak run, chosen at random from the ranges in docs/operating/configuration.md.</summary>
+/// <remarks>One value in five is the lower or upper limit of its range. The others are distributed on a logarithmic scale.</remarks>
 internal sealed record SoakSettings(
     ulong Seed, TimeSpan Duration, WorldOptions World, NetworkOptions Network, IReadOnlyList<LastingFault> Faults)
 {
-    /// <summary>An ordinary resource that never fails by itself.</summary>
+    /// <summary>The name of an ordinary resource that never fails by itself.</summary>
     public const string Address = "address";
 
-    /// <summary>An exclusive resource that never fails by itself.</summary>
+    /// <summary>The name of an exclusive resource that never fails by itself.</summary>
     public const string Database = "database";
 
-    /// <summary>Fails on every node.</summary>
+    /// <summary>The name of the resource that fails on every node.</summary>
     public const string Broken = "broken";
 
-    /// <summary>May fail on some nodes, and has a probe.</summary>
+    /// <summary>The name of a resource that may fail on some nodes and has a health check (probe).</summary>
     public const string Picky = "picky";
 
-    /// <summary>An exclusive resource whose stop may fail.</summary>
+    /// <summary>The name of an exclusive resource whose stop may fail.</summary>
     public const string Mount = "mount";
 
-    /// <summary>The probe of <see cref="Picky"/>.</summary>
+    /// <summary>The name of the probe of <see cref="Picky"/>.</summary>
     public const string Probe = "ping";
 
     private const int KiB = 1024;
     private const int MiB = 1024 * KiB;
     private const double TokenMaxMs = 60_000;
 
-    /// <summary>Not null: a soak run always draws it.</summary>
+    /// <summary>The quorum options. They are never null, because a soak run always generates them.</summary>
     public QuorumOptions Quorum => World.Quorum!;
 
-    /// <summary>At any instant at most one partition is quorate.</summary>
+    /// <summary>Whether these quorum options guarantee that at most one partition is quorate at any instant.</summary>
     public bool HasOneQuorateSide =>
         Quorum is { Mode: QuorumMode.Majority, AllowDownscale: false, TieBreaker: TieBreakerKind.None, Witness: WitnessAlgorithm.None };
 
-    /// <summary>A generous bound for one change of the view, in nanoseconds.</summary>
+    /// <summary>A generous upper bound for one view change, in nanoseconds.</summary>
     public long ViewChange => (long)((3 * (World.Token + World.Consensus)) + TimeSpan.FromSeconds(5)).TotalNanoseconds;
 
-    /// <param name="seed">Everything follows from it and the other arguments.</param>
-    /// <param name="duration">Virtual time with faults.</param>
-    /// <param name="budget">Simulator events that the run may cost, roughly.</param>
+    /// <param name="seed">The seed that, together with the other arguments, determines all settings.</param>
+    /// <param name="duration">The virtual time for which the run has faults.</param>
+    /// <param name="budget">The approximate number of simulator events that the run may use.</param>
     public static SoakSettings Draw(ulong seed, TimeSpan duration, long budget)
     {
         var random = new SeededRandom(seed).Fork(40);
@@ -71,7 +71,7 @@ internal sealed record SoakSettings(
         $"witness {Quorum.Witness}, off_within {World.Power?.OffWithin.TotalSeconds ?? 0} s; {string.Join(", ", Faults)}");
 
     /// <summary>
-    /// The idle token and the heartbeats dominate the cost: links, then nodes, then speed are given up until the run fits.
+    /// Chooses the cluster size and timing. The idle token and the heartbeats dominate the cost, so links, then nodes, then speed are reduced until the run fits its budget.
     /// </summary>
     private static WorldOptions DrawShape(SeededRandom random, double eventsPerSecond)
     {
@@ -102,7 +102,7 @@ internal sealed record SoakSettings(
     }
 
     /// <summary>
-    /// Heartbeats between neighbours, the token, heartbeats between the others, and attempts to reach a node that is down.
+    /// Estimates the events per second from heartbeats between neighbours, the token, heartbeats between other nodes, and attempts to reach a node that is down.
     /// </summary>
     private static double EventsPerSecond(int nodes, int links, double linkDownMs) =>
         (nodes * ((14.0 * links) + 8) * 1000 / linkDownMs) + (links * nodes * Math.Max(0, nodes - 3)) + (links * nodes * 10);
@@ -185,7 +185,7 @@ internal sealed record SoakSettings(
 
     private static ResourceSpec[] DrawResources(WorldOptions world, SeededRandom random)
     {
-        var servesBoth = world.Quorum is { Mode: QuorumMode.TwoNode };   // there each resource is exclusive or served by both
+        var servesBoth = world.Quorum is { Mode: QuorumMode.TwoNode };   // in two-node mode, each resource is either exclusive or served by both partitions
         return
         [
             Spec(Address, "ip"),

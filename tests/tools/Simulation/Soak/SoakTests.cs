@@ -7,7 +7,7 @@ using Xunit.Abstractions;
 
 namespace Membership.Simulation.Soak;
 
-/// <summary>The short form of the soak mode, and its monitors.</summary>
+/// <summary>Tests the soak mode with short runs, and tests its monitors.</summary>
 public sealed class SoakTests(ITestOutputHelper output)
 {
     private const long Second = 1_000_000_000;
@@ -24,7 +24,7 @@ public sealed class SoakTests(ITestOutputHelper output)
         var run = new SoakRun(SoakSettings.Draw(seed, Hour, Budget), output.WriteLine);
 
         Assert.Empty(run.Run());
-        Assert.True(run.Segments > 0, "the history was never cut");
+        Assert.True(run.Segments > 0, "the history was never truncated");
     }
 
     [Fact]
@@ -33,7 +33,7 @@ public sealed class SoakTests(ITestOutputHelper output)
         var run = new SoakRun(ThreeNodes(), output.WriteLine);
 
         Assert.Empty(run.Run());
-        Assert.InRange(run.Retries, 45, 60);   // the pause once overflowed in round 39
+        Assert.InRange(run.Retries, 45, 60);   // enough retries to detect an overflow of the backoff in round 39
     }
 
     [Fact]
@@ -86,7 +86,7 @@ public sealed class SoakTests(ITestOutputHelper output)
         Assert.Contains(nameof(Leaky.Items), found.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>An hour on three nodes with the wan timing, a resource that fails everywhere, and these faults.</summary>
+    /// <summary>Creates settings for one hour on three nodes with the wan timing profile, a resource that fails on every node, and the given faults.</summary>
     private static SoakSettings ThreeNodes(params LastingFault[] faults)
     {
         NodeId[] nodes = [new(1), new(2), new(3)];
