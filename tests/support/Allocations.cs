@@ -1,13 +1,13 @@
 namespace Membership.Tests;
 
-/// <summary>What work allocates on the thread that does it.</summary>
+/// <summary>Measures the managed allocations of a piece of work on the calling thread.</summary>
 internal static class Allocations
 {
     public const int Rounds = 3;
 
     /// <summary>
-    /// The bytes that the cheapest of three rounds allocated. The runtime allocates for itself now and then on the thread that works,
-    /// which one round shows; what the work allocates shows in each.
+    /// Runs the work three times and returns the fewest bytes that one round allocated. The runtime occasionally allocates on the working
+    /// thread for its own purposes, which affects a single round. Allocations of the work itself appear in every round.
     /// </summary>
     public static long Of(Action round)
     {

@@ -9,18 +9,18 @@ using Membership.Totem;
 
 namespace Membership.Ideal;
 
-/// <summary>A datagram that arrives, in a buffer that is used again; or, without one, a write that the disk has done.</summary>
+/// <summary>A scheduled event: the arrival of a datagram in a pooled buffer or, if there is no buffer, the completion of a disk write.</summary>
 internal readonly record struct Arrival(NodeId From, NodeId To, LinkId Link, byte[]? Buffer, int Length, Action? Written = null);
 
-/// <summary>A few whole nodes on virtual time, with a network that loses only what a test cuts and disks that take no time. For faults by a seed there is tests/support/Virtual.</summary>
-/// <remarks>Once warm it allocates nothing, so that tests can count what the nodes do.</remarks>
+/// <summary>A few complete nodes on virtual time. The network loses packets only between nodes that a test disconnects, and disk writes take no time. For seeded fault injection, use tests/support/Virtual.</summary>
+/// <remarks>The cluster allocates nothing after warm-up, so that tests can measure the allocations of the nodes.</remarks>
 internal abstract class IdealCluster<THost> : VirtualTime<THost, Arrival>, IIdealNetwork where THost : IdealHost
 {
     private const int BuffersAtFirst = 512;
     private const int DatagramBytesMax = 9000;
     private static readonly TimeSpan Hop = TimeSpan.FromMicroseconds(50);
 
-    /// <summary>Of clusters that have ended: a fuzzer makes thousands.</summary>
+    /// <summary>Buffers of finished clusters, kept for reuse because a fuzzer creates thousands of clusters.</summary>
     private static readonly ConcurrentStack<byte[]> Spare = new();
 
     private readonly Stack<byte[]> _buffers = new();
@@ -31,22 +31,22 @@ internal abstract class IdealCluster<THost> : VirtualTime<THost, Arrival>, IIdea
         for (var i = 0; i < BuffersAtFirst; i++) _buffers.Push(Spare.TryPop(out var kept) ? kept : new byte[DatagramBytesMax]);
     }
 
-    /// <summary>All nodes; their numbers begin with 1.</summary>
+    /// <summary>The table of all nodes. Node ids start at 1.</summary>
     public NodeTable Table { get; }
 
-    /// <summary>By positions in the table.</summary>
+    /// <summary>The directed node pairs whose packets are dropped, as zero-based positions in the node table.</summary>
     public HashSet<(int From, int To)> Cuts { get; } = [];
 
     public long Datagrams { get; private set; }
 
     public THost this[int number] => Nodes[number - 1];
 
-    /// <summary>Starts all nodes, and waits for their common view.</summary>
+    /// <summary>Starts all nodes and runs until each has installed a view of all of them.</summary>
     public void Form()
     {
         foreach (var node in Nodes) node.Start();
         if (!RunUntil(() => Nodes.TrueForAll(node => node.Core.State == TotemState.Operational && node.Core.View?.Members.Count == Nodes.Count), TimeSpan.FromSeconds(2)))
-            throw new InvalidOperationException("the nodes found no common view");
+            throw new InvalidOperationException("the nodes did not form a common view");
     }
 
     public virtual void Carry(NodeId from, NodeId to, LinkId link, ReadOnlySpan<byte> datagram)
@@ -60,7 +60,7 @@ internal abstract class IdealCluster<THost> : VirtualTime<THost, Arrival>, IIdea
 
     public void Write(NodeId node, Action written) => Schedule(TimeSpan.Zero, new Arrival(node, node, default, null, 0, written));
 
-    /// <summary>Ends all nodes, and leaves the buffers to the next cluster.</summary>
+    /// <summary>Disposes all nodes and returns the buffers to the shared pool for the next cluster.</summary>
     protected void End()
     {
         foreach (var node in Nodes) node.Core.Dispose();
@@ -76,30 +76,30 @@ internal abstract class IdealCluster<THost> : VirtualTime<THost, Arrival>, IIdea
     }
 }
 
-/// <summary>What a host sees of its <see cref="IdealCluster{THost}"/>.</summary>
+/// <summary>The clock, network and disk that an <see cref="IdealCluster{THost}"/> provides to its hosts.</summary>
 internal interface IIdealNetwork
 {
     Instant Now { get; }
 
     void Carry(NodeId from, NodeId to, LinkId link, ReadOnlySpan<byte> datagram);
 
-    /// <summary>The node hears that it is durable after what it does now.</summary>
+    /// <summary>Simulates a disk write. The callback reports it as durable after the node has finished processing its current input.</summary>
     void Write(NodeId node, Action written);
 }
 
-/// <summary>Does what one node of an <see cref="IdealCluster{THost}"/> asks for. A test derives from it to hear what the node reports.</summary>
+/// <summary>Executes the effects of one node of an <see cref="IdealCluster{THost}"/>. A test derives from this class to observe the node's events.</summary>
 internal abstract class IdealHost(IIdealNetwork network, NodeId id, NodeTable table) : INodeEffects, INodeObserver, ITimedNode
 {
     public NodeId Id => id;
 
-    /// <summary>The nodes that it knows.</summary>
+    /// <summary>The nodes in this node's configuration.</summary>
     public NodeTable Table { get; protected set; } = table;
 
     public IncarnationId Boot { get; protected init; } = new(1, 999UL + id.Value);
 
-    public MembershipNode Core { get; private set; } = null!;   // made by Build, before a test asks
+    public MembershipNode Core { get; private set; } = null!;   // set by Build before any test reads it
 
-    /// <summary>False: it hears nothing, and its time stands still.</summary>
+    /// <summary>Whether the node is running. While false, the node receives no packets and its timers do not fire.</summary>
     public bool IsUp { get; set; }
 
     public bool HasLeft { get; private set; }
@@ -147,17 +147,17 @@ internal abstract class IdealHost(IIdealNetwork network, NodeId id, NodeTable ta
 
     public virtual void Neighbours(NodeSet neighbours)
     {
-        // There are no tripwires here.
+        // The ideal cluster does not simulate tripwire connections.
     }
 
     public virtual void DiscardReceived()
     {
-        // Nothing waits at a socket.
+        // The ideal cluster has no socket buffers, so there is nothing to discard.
     }
 
     public virtual void Left() => HasLeft = true;
 
-    /// <summary>Makes the node, with one vote for each of the voters.</summary>
+    /// <summary>Creates the node's protocol stack, with one vote per voter.</summary>
     protected void Build(LinkOptions links, TotemOptions totem, NodeTable voters, ICipherSuite ciphers, int seed)
     {
         var quorum = new QuorumOptions { Self = id, Voters = [.. voters.Nodes(voters.All).Select(static node => new Voter(node, 1))] };

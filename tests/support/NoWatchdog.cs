@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Membership.Tests;
 
-/// <summary>No test, and nothing that a test starts, opens a real watchdog: the keeper refuses each where this variable is set.</summary>
+/// <summary>Prevents tests and their child processes from opening a real watchdog device. The keeper refuses to open one while this environment variable is set.</summary>
 internal static class NoWatchdog
 {
     [ModuleInitializer]

@@ -4,10 +4,10 @@ using Membership.Totem;
 
 namespace Membership.Invariants;
 
-/// <summary>A membership as its own node asked for it.</summary>
+/// <summary>A group membership as it was requested on the member's own node.</summary>
 internal sealed class RequestRecord(GroupMember member, string group)
 {
-    /// <summary>0 until the answer is known.</summary>
+    /// <summary>The slot assigned to the membership, or 0 until the join request has returned.</summary>
     public uint Slot { get; set; }
 
     public GroupMember Member { get; } = member;
@@ -21,7 +21,7 @@ internal sealed class RequestRecord(GroupMember member, string group)
     public bool IsWanted => !IsLeaveAsked && !IsSessionEnded;
 }
 
-/// <summary>A group message as its sender's node accepted it.</summary>
+/// <summary>A group message as it was accepted on the sender's node.</summary>
 internal sealed class GroupSendRecord(uint slot, ulong hash, int size, DeliveryLevel level)
 {
     public uint Slot { get; } = slot;
@@ -32,11 +32,11 @@ internal sealed class GroupSendRecord(uint slot, ulong hash, int size, DeliveryL
 
     public DeliveryLevel Level { get; } = level;
 
-    /// <summary>Delivered at the sender, dropped or failed; null while the sender was told nothing.</summary>
+    /// <summary>The outcome reported to the sender: delivered, dropped or failed. Null until an outcome is reported.</summary>
     public string? Outcome { get; set; }
 }
 
-/// <summary>One group as one incarnation sees it.</summary>
+/// <summary>The state of one group as observed by one incarnation.</summary>
 internal sealed class GroupState(string name)
 {
     public string Name { get; } = name;
@@ -66,38 +66,38 @@ internal sealed class GroupState(string name)
     }
 }
 
-/// <summary>What one incarnation saw of the groups between two regular views.</summary>
+/// <summary>The group events that one incarnation observed between two regular views.</summary>
 internal sealed class GroupEpoch(IncarnationRecord owner, RingRecord ring, HashSet<ViewMember> known)
 {
     public IncarnationRecord Owner { get; } = owner;
 
     public RingRecord Ring { get; } = ring;
 
-    /// <summary>Incarnations whose members it knew when the view began.</summary>
+    /// <summary>The incarnations whose group members the owner already knew when the view began.</summary>
     public HashSet<ViewMember> Known { get; } = known;
 
-    /// <summary>It saw a member of somebody it did not know when the view began: the join lists must have been in.</summary>
+    /// <summary>Whether the owner observed a group member on a node that it did not know when the view began. This implies that all join lists had arrived.</summary>
     public bool HasForeign { get; set; }
 
-    /// <summary>When the regular view ended it knew all members, as it says itself.</summary>
+    /// <summary>Whether the owner reported that it knew the group members of all nodes when the regular view ended.</summary>
     public bool KnowsAll { get; set; }
 
-    /// <summary>Something that has a place in the order was seen.</summary>
+    /// <summary>Whether the owner observed a totally ordered group event (a join, a leave or a message) in this view.</summary>
     public bool HasOrdered { get; set; }
 
-    /// <summary>Groups that still have members of lost nodes.</summary>
+    /// <summary>The groups that still contain members on nodes that left the view.</summary>
     public HashSet<string> Lost { get; } = [];
 
-    /// <summary>Groups that had their NodeUp.</summary>
+    /// <summary>The groups whose NodeUp event has been reported in this view.</summary>
     public HashSet<string> Up { get; } = [];
 
-    /// <summary>By other member of the ring: what both have to see in this order.</summary>
+    /// <summary>For each other ring member, the hashes of the events that both it and the owner must observe in this order.</summary>
     public Dictionary<NodeId, List<ulong>> Shared { get; } = [];
 
-    /// <summary>Lengths of <see cref="Shared"/> where the regular view ended.</summary>
+    /// <summary>The lengths of the lists in <see cref="Shared"/> when the regular view ended.</summary>
     public Dictionary<NodeId, int>? AtTransitional { get; set; }
 
-    /// <summary>All members of all groups at the end.</summary>
+    /// <summary>A hash of the members of all groups at the end of the epoch.</summary>
     public ulong MembersHash { get; set; }
 
     public bool IsKnown(NodeId node)
@@ -110,19 +110,19 @@ internal sealed class GroupEpoch(IncarnationRecord owner, RingRecord ring, HashS
     }
 }
 
-/// <summary>Groups of one incarnation: what its sessions asked for, and what it saw.</summary>
+/// <summary>The group history of one incarnation: the requests of its sessions and the events that it observed.</summary>
 internal sealed class GroupRecord
 {
     public Dictionary<uint, RequestRecord> Requests { get; } = [];
 
-    /// <summary>Of each session and group, oldest first.</summary>
+    /// <summary>The join requests for each session and group, oldest first.</summary>
     public Dictionary<(GroupMember Member, string Group), List<RequestRecord>> ByMember { get; } = [];
 
     public Dictionary<ulong, GroupSendRecord> Sent { get; } = [];
 
     public Dictionary<string, GroupState> Groups { get; } = [];
 
-    /// <summary>By sender: the last counter delivered.</summary>
+    /// <summary>The counter of the last delivered group message, by index of the sending incarnation.</summary>
     public Dictionary<int, ulong> Last { get; } = [];
 
     public GroupEpoch? Epoch { get; set; }

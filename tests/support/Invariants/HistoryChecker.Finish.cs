@@ -2,10 +2,10 @@ using Membership.Totem;
 
 namespace Membership.Invariants;
 
-/// <summary>What only the whole history shows: I10, I12 to I16, I21, I24, I25 and I28.</summary>
+/// <summary>Checks the invariants that require the complete history: I10, I12 to I16, I21, I24, I25 and I28.</summary>
 public sealed partial class HistoryChecker
 {
-    /// <summary>Checks what needs the whole history. Call once, after the last event.</summary>
+    /// <summary>Checks the invariants that require the complete history. Call once, after the last event.</summary>
     public void Finish(HistoryEnding ending)
     {
         CheckTransitionalMembersMoved();
@@ -23,7 +23,7 @@ public sealed partial class HistoryChecker
 
     private IEnumerable<IncarnationRecord> Healthy => _incarnations.Where(node => node.IsObserved && node.Stopped is null);
 
-    /// <summary>I10: whoever is named in a transitional view and enters the ring it leads to came through that view.</summary>
+    /// <summary>Checks I10: a member of a transitional view that enters the following ring must have installed that transitional view.</summary>
     private void CheckTransitionalMembersMoved()
     {
         foreach (var view in _views.Values.Where(view => view.Id.IsTransitional).OrderBy(view => view.Graph))
@@ -32,12 +32,12 @@ public sealed partial class HistoryChecker
             foreach (var node in view.Members.Select(Incarnation))
             {
                 if (node.JoinsLate || node.EpochOf(next) is not { } entered || view.InstalledBy.Contains(node.Index)) continue;
-                Broken("I10", $"{view} names {node}, who entered ring {entered.Ring.Id} another way");
+                Broken("I10", $"{view} includes {node}, which entered ring {entered.Ring.Id} without installing that view");
             }
         }
     }
 
-    /// <summary>I12: two nodes install the same two views in the same order.</summary>
+    /// <summary>Checks I12: two nodes that install the same two views install them in the same order.</summary>
     private void CheckInstallOrder()
     {
         var places = new Dictionary<int, int>();
@@ -60,14 +60,14 @@ public sealed partial class HistoryChecker
             if (happened.Kind != HistoryEventKind.View || !places.TryGetValue(happened.Subject, out var place)) continue;
             if (place < highest)
             {
-                Broken("I12", $"{second} installed {_graph[highestView]} before {_graph[happened.Subject]}, {first} the other way round");
+                Broken("I12", $"{second} installed {_graph[highestView]} before {_graph[happened.Subject]}, but {first} installed them in the opposite order");
                 return;
             }
             (highest, highestView) = (place, happened.Subject);
         }
     }
 
-    /// <summary>I16: deliveries and views of all nodes fit into one order: the union of all "next at the same node" edges has no cycle.</summary>
+    /// <summary>Checks I16: one total order covers the deliveries and views of all nodes. The graph that links consecutive events of each node must be acyclic.</summary>
     private void CheckAcyclic()
     {
         var edges = new HashSet<(int From, int To)>();
@@ -99,10 +99,10 @@ public sealed partial class HistoryChecker
         }
         if (sorted == _graph.Count) return;
         var cycle = Cycle(incoming, outgoing);
-        Broken("I16", $"no order of all events agrees with every node: a cycle of {cycle.Length}", [.. cycle.Take(20)]);
+        Broken("I16", $"no total order of events is consistent with all nodes: found a cycle of {cycle.Length} events", [.. cycle.Take(20)]);
     }
 
-    /// <summary>Vertices that the topological sort left over contain a cycle: walks backwards along them until one repeats.</summary>
+    /// <summary>Finds a cycle among the vertices that the topological sort left over, by following edges backwards until a vertex repeats.</summary>
     private string[] Cycle(int[] incoming, List<int>?[] outgoing)
     {
         var before = new Dictionary<int, int>();
@@ -126,7 +126,7 @@ public sealed partial class HistoryChecker
         }
     }
 
-    /// <summary>I21 across views: who delivers what p sent in a later ring has delivered what p had delivered in the earlier ring both were in.</summary>
+    /// <summary>Checks I21 across views: a node that delivers a message that node p sent in a later ring must have delivered what p delivered in an earlier ring that both were in.</summary>
     private void CheckCausality()
     {
         foreach (var sender in _incarnations)
@@ -167,12 +167,12 @@ public sealed partial class HistoryChecker
         {
             if (!message.DeliveredBy.Contains(seen.Owner.Index) || message.DeliveredBy.Contains(epoch.Owner.Index)) continue;
             if (epoch.Transitional?.MemberSet.Contains(message.Sender.Index) != true) continue;
-            Broken("I21", $"{epoch.Owner} delivered what {seen.Owner} sent after {message}, but not {message} itself, though its sender came along", Who(message));
+            Broken("I21", $"{epoch.Owner} delivered a message that {seen.Owner} sent after {message}, but not {message} itself, although its sender is in the transitional view", Who(message));
             return;
         }
     }
 
-    /// <summary>I25 and I28: what a node answered for in a view that others installed, it delivers, or it stops.</summary>
+    /// <summary>Checks I25 and I28: if a message was delivered in a view that includes a node, and that node is obliged to deliver it, the node must deliver it or stop.</summary>
     private void CheckDuties(RingRecord ring, bool isQuiesced)
     {
         foreach (var epoch in ring.Epochs)
@@ -194,12 +194,12 @@ public sealed partial class HistoryChecker
         var owner = epoch.Owner;
         if (message.Level == DeliveryLevel.Safe && message.InRegular)
         {
-            Broken("I25", $"{owner} was in {epoch.Ring.Regular}, where safe {message} was delivered, and did not deliver it", Who(message));
+            Broken("I25", $"{owner} did not deliver safe {message}, although it was a member of {epoch.Ring.Regular}, in which the message was delivered", Who(message));
             return true;
         }
         if (message.InTransitional?.Find(view => view.MemberSet.Contains(owner.Index) && view != epoch.Transitional) is not { } elsewhere) return false;
         var rule = message.Level == DeliveryLevel.Safe ? "I25" : "I28";
-        Broken(rule, $"{owner} is named in {elsewhere}, where {message} was delivered, and did not deliver it in {epoch.Transitional?.ToString() ?? "its ring"}", Who(message));
+        Broken(rule, $"{owner} is a member of {elsewhere}, in which {message} was delivered, but did not deliver it in {epoch.Transitional?.ToString() ?? "its ring"}", Who(message));
         return true;
     }
 
@@ -210,13 +210,13 @@ public sealed partial class HistoryChecker
             foreach (var happened in node.Events)
             {
                 if (happened.Kind != HistoryEventKind.View || happened.At <= since) continue;
-                Broken("I15", $"{node} installed {_graph[happened.Subject]} {(happened.At - since) / 1e6:F0} ms after the last reason for a change");
+                Broken("I15", $"{node} installed {_graph[happened.Subject]} {(happened.At - since) / 1e6:F0} ms after the last event that could justify a view change");
                 return;
             }
         }
     }
 
-    /// <summary>I13: nobody stays in a view that a healthy member of it never enters.</summary>
+    /// <summary>Checks I13: no node remains in a view that one of the view's healthy members never installs.</summary>
     private void CheckEverybodyEntered()
     {
         foreach (var node in Healthy)
@@ -225,12 +225,12 @@ public sealed partial class HistoryChecker
             foreach (var member in view.Members.Select(Incarnation))
             {
                 if (member.IsObserved && member.Stopped is null && !view.InstalledBy.Contains(member.Index))
-                    Broken("I13", $"{node} stays in {view}, which healthy {member} never entered");
+                    Broken("I13", $"{node} remains in {view}, which its healthy member {member} never installed");
             }
         }
     }
 
-    /// <summary>I24: every accepted message is delivered at its sender and at all that stay with it.</summary>
+    /// <summary>Checks I24: every accepted message is delivered by its sender and by all nodes that remain in the sender's view.</summary>
     private void CheckTermination()
     {
         foreach (var sender in Healthy)
@@ -240,19 +240,19 @@ public sealed partial class HistoryChecker
                 if (message is not { IsSent: true, IsFailed: false }) continue;
                 if (!message.DeliveredBy.Contains(sender.Index))
                 {
-                    Broken("I24", $"{sender} accepted {message} and never delivered it", Who(message));
+                    Broken("I24", $"{sender} accepted {message} but never delivered it", Who(message));
                     return;
                 }
                 var absent = Healthy.FirstOrDefault(node => node.Epoch?.Ring == message.Ring && node.View == sender.View &&
                     !node.Epoch!.IsPartial && !message.DeliveredBy.Contains(node.Index));
                 if (absent is null || sender.Epoch?.Ring != message.Ring) continue;
-                Broken("I24", $"{absent} stays with {sender} and never delivered {message}", Who(message));
+                Broken("I24", $"{absent} remained in the same view as {sender} but never delivered {message}", Who(message));
                 return;
             }
         }
     }
 
-    /// <summary>I14: each clique sits in one regular view that equals it.</summary>
+    /// <summary>Checks I14: each fully connected set of nodes ends in one regular view that has exactly those members.</summary>
     private void CheckCliques(IReadOnlyList<IReadOnlyList<int>> cliques)
     {
         foreach (var clique in cliques)
@@ -263,7 +263,7 @@ public sealed partial class HistoryChecker
                 var fits = node.View is { Id.IsTransitional: false } view && view.Members.Length == members.Count &&
                     members.TrueForAll(member => view.MemberSet.Contains(member.Index));
                 if (fits && node.View == members[0].View) continue;
-                Broken("I14", $"{node} ends in {node.View?.ToString() ?? "no view"}; it should share one view of ({string.Join(' ', members)})");
+                Broken("I14", $"{node} ended in {node.View?.ToString() ?? "no view"}; expected one common view with members ({string.Join(' ', members)})");
                 return;
             }
         }

@@ -2,10 +2,10 @@ using Membership.Totem;
 
 namespace Membership.Invariants;
 
-/// <summary>What views and the end of a history show of groups: I33, I37 and I39.</summary>
+/// <summary>Checks the group invariants that apply at view changes and at the end of the history: I33, I37 and I39.</summary>
 public sealed partial class HistoryChecker
 {
-    /// <summary>A view was installed, as far as groups are concerned.</summary>
+    /// <summary>Updates the group state of a node that has installed a view.</summary>
     private void InstalledForGroups(IncarnationRecord node, ViewRecord? before, ViewRecord view)
     {
         var groups = node.Groups;
@@ -34,27 +34,27 @@ public sealed partial class HistoryChecker
         _groupEpochs.Add(next);
     }
 
-    /// <summary>I33: who moves together saw the same changes and messages of groups, and has the same members.</summary>
+    /// <summary>Checks I33: nodes that pass through the same transitional view have observed the same group changes and messages, and have the same group members.</summary>
     private void CloseGroups(IncarnationRecord node, GroupEpoch epoch, ViewRecord through)
     {
         CheckLostAreGone(node, epoch, "the next view");
-        if (epoch.HasForeign && !epoch.KnowsAll) Broken("I36", $"{node} saw members of nodes in {epoch.Ring.Regular} whose join lists it did not have");
+        if (epoch.HasForeign && !epoch.KnowsAll) Broken("I36", $"{node} observed group members of nodes in {epoch.Ring.Regular} without having their join lists");
         epoch.MembersHash = node.Groups.MembersHash;
         if (!_closedThrough.TryGetValue(through.Id, out var others)) _closedThrough.Add(through.Id, others = []);
         foreach (var other in others)
         {
-            // Who did not know each other before, and had not all join lists when the view ended, has nothing in common yet.
-            if (epoch.KnowsAll != other.KnowsAll) Broken("I33", $"{other.Owner} and {epoch.Owner} went together through {through}, but one of them had all join lists and one had not");
+            // Two nodes that were new to each other, and lacked some join lists when the view ended, have no common events to compare yet.
+            if (epoch.KnowsAll != other.KnowsAll) Broken("I33", $"{other.Owner} and {epoch.Owner} both installed {through}, but only one of them had all join lists");
             if (!KnowEachOther(epoch, other) && !epoch.KnowsAll) continue;
             var (mine, theirs) = (SharedWith(epoch, other), SharedWith(other, epoch));
             if (!mine.SequenceEqual(theirs))
             {
-                Broken("I33", $"{other.Owner} and {epoch.Owner} went together through {through} but saw {theirs.Count} and {mine.Count} events of their groups in ring " +
-                    $"{epoch.Ring.Id}, the same {mine.Zip(theirs).TakeWhile(pair => pair.First == pair.Second).Count()} first");
+                Broken("I33", $"{other.Owner} and {epoch.Owner} both installed {through} but observed {theirs.Count} and {mine.Count} group events in ring " +
+                    $"{epoch.Ring.Id}, of which the first {mine.Zip(theirs).TakeWhile(pair => pair.First == pair.Second).Count()} match");
             }
             else if (epoch.MembersHash != other.MembersHash)
             {
-                Broken("I33", $"{other.Owner} and {epoch.Owner} went together through {through} but their groups have other members");
+                Broken("I33", $"{other.Owner} and {epoch.Owner} both installed {through} but their groups have different members");
             }
         }
 
@@ -80,7 +80,7 @@ public sealed partial class HistoryChecker
         }
     }
 
-    /// <summary>I33 in one regular view: whatever happens to them, two members see one sequence, of which one may have seen less.</summary>
+    /// <summary>Checks I33 within one regular view: whatever failures occur, the group events of one member are a prefix of those of the other.</summary>
     private void ComparePrefix(GroupEpoch first, GroupEpoch second)
     {
         if (!KnowEachOther(first, second) && !(first.HasForeign && second.HasForeign)) return;
@@ -89,7 +89,7 @@ public sealed partial class HistoryChecker
         for (var i = 0; i < common; i++)
         {
             if (left[i] == right[i]) continue;
-            Broken("I33", $"{first.Owner} and {second.Owner} saw another event {i + 1} of their groups in {first.Ring.Regular}");
+            Broken("I33", $"{first.Owner} and {second.Owner} differ at group event {i + 1} in {first.Ring.Regular}");
             return;
         }
     }
@@ -97,22 +97,22 @@ public sealed partial class HistoryChecker
     private static int InRegular(GroupEpoch epoch, GroupEpoch other, int all) =>
         epoch.AtTransitional is { } counts ? counts.GetValueOrDefault(other.Owner.Name.Node) : all;
 
-    /// <summary>I39: a sender that stays hears of each message.</summary>
+    /// <summary>Checks I39: a sender that keeps running is notified of the outcome of each of its messages.</summary>
     private void CheckOutcomes(IncarnationRecord node)
     {
         foreach (var (counter, sent) in node.Groups.Sent)
         {
             if (sent.Outcome is not null) continue;
-            Broken("I39", $"{node} never learned what became of its group message {counter} to {node.Groups.Requests[sent.Slot].Group}");
+            Broken("I39", $"{node} was never notified of the outcome of its message {counter} to group {node.Groups.Requests[sent.Slot].Group}");
             return;
         }
     }
 
-    /// <summary>At rest a node's groups have the members that the nodes of its view want.</summary>
+    /// <summary>Checks that, once the cluster is quiescent, a node's groups contain exactly the active memberships of the nodes in its view.</summary>
     private void CheckMembersAtRest(IncarnationRecord node)
     {
         if (node.View is not { } view || node.Groups.Epoch is not { } epoch) return;
-        CheckLostAreGone(node, epoch, "the end");
+        CheckLostAreGone(node, epoch, "the end of the history");
         var owners = view.Members.Select(Incarnation).ToList();
         if (owners.Exists(owner => !owner.IsObserved)) return;
         var wanted = owners.SelectMany(owner => owner.Groups.Requests.Values.Where(request => request.IsWanted).Select(request => (request.Group, request.Member))).ToHashSet();
@@ -120,7 +120,7 @@ public sealed partial class HistoryChecker
         if (wanted.SetEquals(seen)) return;
         var (missing, surplus) = (wanted.Except(seen).Order().ToList(), seen.Except(wanted).Order().ToList());
         Broken(
-            "I33", $"{node} ends with {missing.Count} members missing and {surplus.Count} too many in its groups",
+            "I33", $"{node} ended with {missing.Count} missing and {surplus.Count} unexpected group members",
             [.. missing.Concat(surplus).Take(5).Select(one => $"{one.Item1}: {Text([one.Item2])}")]);
     }
 

@@ -4,29 +4,29 @@ using Membership.Totem;
 
 namespace Membership.Invariants;
 
-/// <summary>What an event of a group can break: I33 to I40.</summary>
+/// <summary>Checks the invariants that a single group event can violate: I33 to I40.</summary>
 /// <remarks>
-/// An incarnation <i>knows</i> another while it has that one's members in its groups. Who knows whom follows from the views: who came along stays known, all
-/// others of a view become known at once, or not at all when the view ends before (docs/protocol/deviations.md, D18).
+/// An incarnation <i>knows</i> another while its groups contain the other's members. This relation follows from the views. Members of the transitional view
+/// remain known. All other members of a new view become known together, or not at all if the view ends first (docs/protocol/deviations.md, D18).
 /// </remarks>
 public sealed partial class HistoryChecker
 {
     private readonly Dictionary<ViewId, List<GroupEpoch>> _closedThrough = [];
     private readonly List<GroupEpoch> _groupEpochs = [];
 
-    /// <summary>Messages of groups delivered, counted at every incarnation.</summary>
+    /// <summary>The number of group message deliveries, summed over all incarnations.</summary>
     public long GroupDeliveries { get; private set; }
 
-    /// <summary>Changes of groups, counted at every incarnation.</summary>
+    /// <summary>The number of group membership changes, summed over all incarnations.</summary>
     public long GroupChanges { get; private set; }
 
-    /// <summary>A regular view ends: whether the node had the join lists of all its members, or needed none. Called before the transitional view.</summary>
+    /// <summary>Records whether a node had the join lists of all members, or needed none, when its regular view ended. Call before recording the transitional view.</summary>
     public void GroupsKnown(int incarnation, bool all)
     {
         if (_incarnations[incarnation].Groups.Epoch is { } epoch) epoch.KnowsAll = all;
     }
 
-    /// <summary>A session asks to join. Called before the node is asked: it may deliver the join before it answers. <see cref="GroupJoined"/> follows.</summary>
+    /// <summary>Records a session's join request. Call before passing the request to the node, which may deliver the join before it returns. Then call <see cref="GroupJoined"/>.</summary>
     public void GroupJoining(int incarnation, uint session, uint pid, string group)
     {
         var node = _incarnations[incarnation];
@@ -35,7 +35,7 @@ public sealed partial class HistoryChecker
         requests.Add(new RequestRecord(key.Item1, group));
     }
 
-    /// <summary>The answer to <see cref="GroupJoining"/>: a slot, or null when it was refused.</summary>
+    /// <summary>Records the result of the request passed to <see cref="GroupJoining"/>: the assigned slot, or null if the join was rejected.</summary>
     public void GroupJoined(int incarnation, uint session, uint pid, string group, uint? slot)
     {
         var node = _incarnations[incarnation];
@@ -47,13 +47,13 @@ public sealed partial class HistoryChecker
         }
 
         requests[^1].Slot = given;
-        if (!node.Groups.Requests.TryAdd(given, requests[^1])) Broken("I33", $"{node} gave slot {given} twice");
+        if (!node.Groups.Requests.TryAdd(given, requests[^1])) Broken("I33", $"{node} assigned slot {given} twice");
     }
 
-    /// <summary>A membership asks to leave. Called before the node is asked.</summary>
+    /// <summary>Records a request to leave a group. Call before passing the request to the node.</summary>
     public void GroupLeft(int incarnation, uint slot) => _incarnations[incarnation].Groups.Requests[slot].IsLeaveAsked = true;
 
-    /// <summary>A session ends. Called before the node is told.</summary>
+    /// <summary>Records the end of a client session. Call before notifying the node.</summary>
     public void SessionEnded(int incarnation, uint session)
     {
         foreach (var request in _incarnations[incarnation].Groups.Requests.Values)
@@ -62,30 +62,30 @@ public sealed partial class HistoryChecker
         }
     }
 
-    /// <summary>A message to a group was accepted.</summary>
+    /// <summary>Records that a node accepted a group message for sending.</summary>
     public void GroupSent(int incarnation, ulong counter, uint slot, ulong hash, int size, DeliveryLevel level)
     {
         var node = _incarnations[incarnation];
         if (!node.Groups.Sent.TryAdd(counter, new GroupSendRecord(slot, hash, size, level)))
-            Broken("I39", $"{node} accepted two group messages under the counter {counter}");
+            Broken("I39", $"{node} accepted two group messages with the same counter {counter}");
     }
 
-    /// <summary>The sender was told that nobody gets its message.</summary>
+    /// <summary>Records that the sender was notified that its group message will not be delivered to any member.</summary>
     public void GroupDropped(int incarnation, ulong counter)
     {
         var node = _incarnations[incarnation];
         Tell(node, counter, "dropped");
         if (node.Groups.Sent.TryGetValue(counter, out var sent) && node.Groups.Requests[sent.Slot].IsWanted)
-            Broken("I39", $"{node} dropped group message {counter}, though its sender is still a member");
+            Broken("I39", $"{node} dropped group message {counter}, although its sender is still a member");
     }
 
-    /// <summary>The membership of a group changed.</summary>
+    /// <summary>Records and checks a group membership change that a node reported.</summary>
     public void GroupChanged(int incarnation, long at, GroupChange change)
     {
         var node = _incarnations[incarnation];
         GroupChanges++;
         if (!IsInView(node, change.View, $"{change.Reason} of group {change.Group}")) return;
-        var epoch = node.Groups.Epoch!; // IsInView saw it
+        var epoch = node.Groups.Epoch!; // not null: checked by IsInCurrentView
         if (!node.Groups.Groups.TryGetValue(change.Group, out var group)) node.Groups.Groups.Add(change.Group, group = new GroupState(change.Group));
         CheckLists(node, group, change);
         if (change.Reason == GroupReason.NodeDown) CheckNodeDown(node, epoch, group, change);
@@ -97,31 +97,31 @@ public sealed partial class HistoryChecker
         epoch.HasOrdered = true;
         foreach (var member in change.Left) CheckAsked(node, epoch, member, change);
         if (change.Joined.Count + change.Left.Count != 1)
-            Broken("I35", $"{node} reports {change.Joined.Count + change.Left.Count} members in one {change.Reason} of group {change.Group}");
+            Broken("I35", $"{node} reported {change.Joined.Count + change.Left.Count} members in one {change.Reason} of group {change.Group}");
         if (change.Joined.Any(member => !epoch.IsKnown(member.Node))) epoch.HasForeign = true;
         var mark = Mix(group.Hash ^ ((ulong)change.Reason + 1)) ^ Mix((ulong)Code(change.Group));
         foreach (var member in epoch.Ring.Regular!.Members) Share(epoch, member.Node, mark);
     }
 
-    /// <summary>A message of a group was handed to this node's sessions.</summary>
+    /// <summary>Records and checks the delivery of a group message to a node's sessions.</summary>
     public void GroupMessage(int incarnation, long at, in GroupDelivery message, ulong hash, int size)
     {
         var node = _incarnations[incarnation];
         GroupDeliveries++;
-        var what = $"message {message.Order.Counter} of {Text([message.Sender])} in group {message.Group}";
+        var what = $"message {message.Order.Counter} from {Text([message.Sender])} in group {message.Group}";
         if (!IsInView(node, message.View, what)) return;
-        var epoch = node.Groups.Epoch!; // IsInView saw it
+        var epoch = node.Groups.Epoch!; // not null: checked by IsInCurrentView
         if (message.Order.Ring != epoch.Ring.Id) Broken("I38", $"{node} delivered {what}, ordered by ring {message.Order.Ring}, in the view of ring {epoch.Ring.Id}");
         CheckLostAreGone(node, epoch, what);
         epoch.HasOrdered = true;
         if (!epoch.IsKnown(message.Order.Sender)) epoch.HasForeign = true;
         if (!node.Groups.Groups.TryGetValue(message.Group, out var group) || !group.Has(message.Sender) || message.Sender.Node != message.Order.Sender)
         {
-            Broken("I36", $"{node} delivered {what}, whose sender is no member there: ({Text(group?.Members ?? [])})");
+            Broken("I36", $"{node} delivered {what}, but the sender is not among the group's members ({Text(group?.Members ?? [])})");
             return;
         }
 
-        if (!group.HasNode(node.Name.Node)) Broken("I34", $"{node} delivered {what} without having a member in the group: before its join, or after its leave");
+        if (!group.HasNode(node.Name.Node)) Broken("I34", $"{node} delivered {what} while it had no member in the group (before its join or after its leave)");
         CheckWhatWasSent(node, message, hash, size, what);
         var mark = Mix(group.Hash ^ message.Order.Counter) ^ Mix(((ulong)message.Sender.Node.Value << 32) | message.Sender.Session) ^ hash;
         foreach (var member in epoch.Ring.Regular!.Members)
@@ -139,7 +139,7 @@ public sealed partial class HistoryChecker
         }
 
         if (view == ViewId.Regular(epoch.Ring.Id)) return true;
-        Broken("I38", $"{node} reported {what} of view {view} in the view of ring {epoch.Ring.Id}");
+        Broken("I38", $"{node} reported {what} for view {view} while in the view of ring {epoch.Ring.Id}");
         return false;
     }
 
@@ -151,46 +151,46 @@ public sealed partial class HistoryChecker
             (change.Joined.Count == 0) == (change.Reason is GroupReason.Leave or GroupReason.ProcessDown or GroupReason.NodeDown);
         if (!isSound || !expected.SequenceEqual(change.Members) || !change.Joined.Order().SequenceEqual(change.Joined) || !change.Left.Order().SequenceEqual(change.Left))
         {
-            Broken("I35", $"{node} made ({Text(change.Members)}) of group {change.Group} out of ({Text(group.Members)}) with {change.Reason} joined ({Text(change.Joined)}) " +
+            Broken("I35", $"{node} changed group {change.Group} from ({Text(group.Members)}) to ({Text(change.Members)}) with an inconsistent {change.Reason} event: joined ({Text(change.Joined)}) " +
                 $"left ({Text(change.Left)})");
         }
 
-        if (change.Change != group.Change + 1) Broken("I35", $"{node} numbered a change of group {change.Group} {change.Change} after {group.Change}");
+        if (change.Change != group.Change + 1) Broken("I35", $"{node} reported change number {change.Change} of group {change.Group} directly after number {group.Change}");
     }
 
     private void CheckNodeDown(IncarnationRecord node, GroupEpoch epoch, GroupState group, GroupChange change)
     {
-        if (epoch.HasOrdered || epoch.Up.Count > 0) Broken("I37", $"{node} reported lost nodes of group {change.Group} after something of the view that lost them");
-        if (!epoch.Lost.Remove(change.Group)) Broken("I37", $"{node} reported lost nodes of group {change.Group}, of which it had lost none");
+        if (epoch.HasOrdered || epoch.Up.Count > 0) Broken("I37", $"{node} reported NodeDown for group {change.Group} after other group events of the same view");
+        if (!epoch.Lost.Remove(change.Group)) Broken("I37", $"{node} reported NodeDown for group {change.Group}, which had no members on departed nodes");
         var lost = group.Members.Where(member => !epoch.IsKnown(member.Node));
-        if (!lost.SequenceEqual(change.Left)) Broken("I37", $"{node} lost the members ({Text(lost)}) of group {change.Group} and reported ({Text(change.Left)})");
+        if (!lost.SequenceEqual(change.Left)) Broken("I37", $"{node} lost members ({Text(lost)}) of group {change.Group} but reported ({Text(change.Left)})");
     }
 
     private void CheckLostAreGone(IncarnationRecord node, GroupEpoch epoch, string what)
     {
         if (epoch.Lost.Count == 0) return;
-        Broken("I37", $"{node} reported {what} before the members of lost nodes had left group {epoch.Lost.Order(StringComparer.Ordinal).First()}");
+        Broken("I37", $"{node} reported {what} before removing the members on departed nodes from group {epoch.Lost.Order(StringComparer.Ordinal).First()}");
         epoch.Lost.Clear();
     }
 
     private void CheckNodeUp(IncarnationRecord node, GroupEpoch epoch, GroupChange change)
     {
-        if (epoch.HasOrdered) Broken("I37", $"{node} reported joined nodes of group {change.Group} after something of the view that brought them");
-        if (!epoch.Up.Add(change.Group)) Broken("I35", $"{node} reported joined nodes of group {change.Group} twice in one view");
+        if (epoch.HasOrdered) Broken("I37", $"{node} reported NodeUp for group {change.Group} after an ordered group event of the same view");
+        if (!epoch.Up.Add(change.Group)) Broken("I35", $"{node} reported NodeUp for group {change.Group} twice in one view");
         epoch.HasForeign = true;
         foreach (var member in change.Joined)
         {
-            if (epoch.IsKnown(member.Node)) Broken("I37", $"{node} reported {Text([member])} of group {change.Group} as of a joined node, which it knew");
+            if (epoch.IsKnown(member.Node)) Broken("I37", $"{node} reported NodeUp for {Text([member])} in group {change.Group}, although it already knew that member's node");
         }
     }
 
-    /// <summary>Nobody is a member, or ceases to be one, who did not ask for it.</summary>
+    /// <summary>Checks that a member joins or leaves a group only on its own request, or because its session ended.</summary>
     private void CheckAsked(IncarnationRecord node, GroupEpoch epoch, GroupMember member, GroupChange change)
     {
         var name = epoch.Ring.Regular!.Members.FirstOrDefault(one => one.Node == member.Node);
         if (name == default)
         {
-            Broken("I36", $"{node} reported {change.Reason} of {Text([member])} in group {change.Group}, whose node is not in the view");
+            Broken("I36", $"{node} reported {change.Reason} of {Text([member])} in group {change.Group}, but that member's node is not in the view");
             return;
         }
 
@@ -198,48 +198,48 @@ public sealed partial class HistoryChecker
         if (!owner.IsObserved) return;
         if (!owner.Groups.ByMember.TryGetValue((member, change.Group), out var requests) || requests.Count == 0)
         {
-            Broken("I36", $"{node} reported {change.Reason} of {Text([member])} in group {change.Group}, who never asked to join it");
+            Broken("I36", $"{node} reported {change.Reason} of {Text([member])} in group {change.Group}, but that member never requested to join");
             return;
         }
 
-        // A session may have joined anew since: then its latest request says nothing about an earlier one.
+        // The session may have rejoined in the meantime, so the leave may belong to an earlier request than the latest one.
         if (change.Reason == GroupReason.Leave && !requests.Exists(one => one.IsLeaveAsked))
-            Broken("I35", $"{node} reported that {Text([member])} left group {change.Group}, which it had not asked for");
+            Broken("I35", $"{node} reported that {Text([member])} left group {change.Group}, but that member never requested to leave");
         if (change.Reason == GroupReason.ProcessDown && !requests[^1].IsSessionEnded)
-            Broken("I35", $"{node} reported that the process of {Text([member])} in group {change.Group} is down, which it is not");
+            Broken("I35", $"{node} reported ProcessDown for {Text([member])} in group {change.Group}, but that member's session has not ended");
     }
 
     private void CheckWhatWasSent(IncarnationRecord node, in GroupDelivery message, ulong hash, int size, string what)
     {
         var sender = Incarnation(new ViewMember(message.Order.Sender, message.Order.SenderIncarnation));
         if (node.Groups.Last.TryGetValue(sender.Index, out var last) && message.Order.Counter <= last)
-            Broken("I40", $"{node} delivered {what} after message {last} of the same node");
+            Broken("I40", $"{node} delivered {what} after message {last} from the same node");
         node.Groups.Last[sender.Index] = message.Order.Counter;
         if (!sender.IsObserved) return;
         if (!sender.Groups.Sent.TryGetValue(message.Order.Counter, out var sent))
         {
-            Broken("I36", $"{node} delivered {what}, which was never accepted");
+            Broken("I36", $"{node} delivered {what}, which the sender's node never accepted");
             return;
         }
 
         var request = sender.Groups.Requests[sent.Slot];
         if (sent.Slot != message.Slot || request.Group != message.Group || request.Member != message.Sender)
-            Broken("I36", $"{node} delivered {what} from slot {message.Slot}; sent was from slot {sent.Slot} of {Text([request.Member])} to group {request.Group}");
+            Broken("I36", $"{node} delivered {what} with slot {message.Slot}, but it was sent with slot {sent.Slot} by {Text([request.Member])} to group {request.Group}");
         if (sent.Hash != hash || sent.Size != size || sent.Level != message.Order.Level)
-            Broken("I40", $"{node} delivered {what} with {size} bytes hash {hash:x16}; sent were {sent.Size} bytes hash {sent.Hash:x16}");
+            Broken("I40", $"{node} delivered {what} with {size} bytes and hash {hash:x16}, but it was sent with {sent.Size} bytes and hash {sent.Hash:x16}");
         if (sender == node) Tell(node, message.Order.Counter, "delivered");
     }
 
-    /// <summary>A sender hears exactly once of each message.</summary>
+    /// <summary>Records the outcome of a group message, and checks that the sender receives only one outcome per message.</summary>
     private void Tell(IncarnationRecord node, ulong counter, string outcome)
     {
         if (!node.Groups.Sent.TryGetValue(counter, out var sent))
         {
-            Broken("I39", $"{node} was told that group message {counter} was {outcome}, which it had not sent");
+            Broken("I39", $"{node} was notified that group message {counter} was {outcome}, but it never sent that message");
             return;
         }
 
-        if (sent.Outcome is { } before) Broken("I39", $"{node} was told that group message {counter} was {outcome} after it was {before}");
+        if (sent.Outcome is { } before) Broken("I39", $"{node} received a second outcome for group message {counter}: first {before}, then {outcome}");
         sent.Outcome = outcome;
     }
 
@@ -260,7 +260,7 @@ public sealed partial class HistoryChecker
         marks.Add(mark);
     }
 
-    /// <summary>The same in every process, unlike string.GetHashCode.</summary>
+    /// <summary>Returns a hash of a string that is the same in every process, unlike string.GetHashCode.</summary>
     private static long Code(string text)
     {
         var code = 17UL;

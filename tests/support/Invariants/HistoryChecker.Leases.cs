@@ -2,18 +2,18 @@ using Membership.Totem;
 
 namespace Membership.Invariants;
 
-/// <summary>What the times at which nodes may act alone can break: I31.</summary>
+/// <summary>Checks I31: the intervals in which nodes of different partitions may act exclusively must not overlap.</summary>
 public sealed partial class HistoryChecker
 {
     private readonly List<ToldTimes> _told = [];
 
-    /// <summary>Nobody vouches for nodes that run, and no disk that quorum needs was lost: I31 applies.</summary>
+    /// <summary>Whether I31 applies. This requires that no running node is confirmed down and that no disk needed for quorum is lost.</summary>
     public bool HasExclusiveTimes { get; set; } = true;
 
-    /// <summary>Exclusive times that were told, counted once for each node and view.</summary>
+    /// <summary>The number of non-empty exclusive intervals that were reported, counted once per node and view.</summary>
     public long ExclusiveTimes { get; private set; }
 
-    /// <summary>What a node told about one of its primary views, or anybody who asked it could know.</summary>
+    /// <summary>The exclusive interval that a node reported for one of its primary views, or would have reported if queried.</summary>
     private sealed record ToldTimes(IncarnationRecord Node, View View, long From)
     {
         public long Until { get; set; }
@@ -22,14 +22,14 @@ public sealed partial class HistoryChecker
     }
 
     /// <summary>
-    /// A node tells when in its primary view it may act while nobody outside the view does. It holds whatever becomes of the node: somebody may have read it.
-    /// Of two views of which one lacks the other's node, the earlier one's times have to end before those of the later one begin.
+    /// Records the interval in which a node may act in its primary view while no node outside that view does. The interval stays valid even if the node
+    /// fails, because a client may have read it. If one of two views lacks the node that reported the other, the earlier interval must end before the later one begins.
     /// </summary>
-    /// <param name="incarnation">Who tells it.</param>
-    /// <param name="at">When, in the time that all incarnations share; so are the others.</param>
-    /// <param name="view">Its primary view.</param>
-    /// <param name="from">Exclusive from then.</param>
-    /// <param name="until">Quorate until then.</param>
+    /// <param name="incarnation">The index of the reporting incarnation.</param>
+    /// <param name="at">The time of the report. All times use the clock that the incarnations share.</param>
+    /// <param name="view">The node's primary view.</param>
+    /// <param name="from">The time from which the node may act exclusively.</param>
+    /// <param name="until">The time until which the node is guaranteed to be quorate.</param>
     public void MayActAlone(int incarnation, long at, View view, long from, long until)
     {
         if (!HasExclusiveTimes) return;
@@ -47,7 +47,7 @@ public sealed partial class HistoryChecker
         }
     }
 
-    /// <summary>What was told before of these times, or a new entry for them; what has run out meanwhile is forgotten. Called at each return of the token: it must cost little.</summary>
+    /// <summary>Returns the existing record of an interval or adds a new one, and removes expired records. Called on each return of the token, so it must be cheap.</summary>
     private ToldTimes Told(IncarnationRecord node, long at, View view, long from)
     {
         ToldTimes? told = null;
@@ -65,11 +65,11 @@ public sealed partial class HistoryChecker
     private void CheckTimes(ToldTimes one, ToldTimes other)
     {
         var (earlier, later) = one.View.Number < other.View.Number ? (one, other) : (other, one);
-        // Numbers of views begin anew where all disks were lost: then the times themselves tell which view was the earlier one.
+        // View numbers restart if all disks are lost, so the intervals are accepted in either order.
         if (earlier.Until <= later.From || later.Until <= earlier.From || (Has(earlier.View, later.Node) && Has(later.View, earlier.Node))) return;
         Broken(
             "I31",
-            $"{later.Node} may act alone in {Members(later.View)} from {later.From / 1e6:F3} ms, but {earlier.Node} in {Members(earlier.View)} vouches for itself until {earlier.Until / 1e6:F3} ms");
+            $"{later.Node} may act exclusively in {Members(later.View)} from {later.From / 1e6:F3} ms, but the lease of {earlier.Node} in {Members(earlier.View)} lasts until {earlier.Until / 1e6:F3} ms");
     }
 
     private static bool Has(View view, IncarnationRecord node)

@@ -2,10 +2,10 @@ using Membership.Totem;
 
 namespace Membership.Invariants;
 
-/// <summary>What a delivery can break: I1 to I6, I17 to I22, I26 and I27.</summary>
+/// <summary>Checks the invariants that a message delivery can violate: I1 to I6, I17 to I22, I26 and I27.</summary>
 public sealed partial class HistoryChecker
 {
-    /// <summary>A message was handed to the application.</summary>
+    /// <summary>Records and checks the delivery of a message to the application.</summary>
     public void Delivered(int incarnation, long at, in Delivery delivery, ulong hash, int size)
     {
         var node = _incarnations[incarnation];
@@ -27,17 +27,17 @@ public sealed partial class HistoryChecker
     private bool IsGenuine(IncarnationRecord node, MessageRecord message, in Delivery delivery, ulong hash, int size)
     {
         if (!message.IsSent && (message.Sender.RecordsSends || options.AllObserved))
-            return Refuse("I1", $"{node} delivered {message}, which nobody had sent", message);
+            return Refuse("I1", $"{node} delivered {message}, which was never sent", message);
         if (message.DeliveredBy.Contains(node.Index))
             return Refuse("I2", $"{node} delivered {message} twice", message);
         if (message.IsSent && (message.Hash != hash || message.Size != size || message.Level != delivery.Level))
         {
-            return Refuse("I5", $"{node} delivered {message} with {size} bytes hash {hash:x16} {delivery.Level}, sent were {message.Size} bytes hash " +
-                $"{message.Hash:x16} {message.Level}", message);
+            return Refuse("I5", $"{node} delivered {message} with {size} bytes, hash {hash:x16}, level {delivery.Level}, but it was sent with {message.Size} bytes, hash " +
+                $"{message.Hash:x16}, level {message.Level}", message);
         }
         if (message.IsSent) return true;
 
-        // A sender that records nothing: the first delivery stands for what was sent.
+        // The sender's sends are not recorded, so the first delivery defines the message's content.
         (message.IsSent, message.Hash, message.Size, message.Level) = (true, hash, size, delivery.Level);
         return true;
     }
@@ -50,11 +50,11 @@ public sealed partial class HistoryChecker
             return Refuse("I3", $"{node} delivered {message}, ordered by ring {delivery.Ring}, in {node.View}", message);
         if (message.IsFailed) return Refuse("I24", $"{node} delivered {message}, which its sender had withdrawn", message);
         if (message.Ring is { } ring && ring != epoch.Ring)
-            return Refuse("I4", $"{node} delivered {message} as of ring {delivery.Ring}; elsewhere it was of ring {ring.Id}", message);
+            return Refuse("I4", $"{node} delivered {message} as ordered by ring {delivery.Ring}, but another node delivered it as ordered by ring {ring.Id}", message);
         if (!epoch.Ring.Regular!.MemberSet.Contains(message.Sender.Index))
-            return Refuse("I6", $"{node} delivered {message} in {node.View}, to whose ring its sender does not belong", message);
+            return Refuse("I6", $"{node} delivered {message} in {node.View}, but the sender is not a member of that ring", message);
         if (message.Ring is null && message.Sender.IsObserved && !SenderWasThere(message, epoch.Ring))
-            return Refuse("I4", $"{node} delivered {message} of ring {delivery.Ring}, in which its sender was not when it sent it or later", message);
+            return Refuse("I4", $"{node} delivered {message} in ring {delivery.Ring}, but the sender was not in that ring at or after the time of sending", message);
         return true;
     }
 
@@ -64,26 +64,26 @@ public sealed partial class HistoryChecker
         return message.Sender.Epochs.IndexOf(epoch) + 1 >= message.ViewsAtSend;
     }
 
-    /// <summary>Gives a message its place in the order of its ring, or compares it with the place it has.</summary>
+    /// <summary>Inserts a message into its ring's total order on first delivery. On later deliveries, checks that its log position is the same.</summary>
     private bool TakesItsPlace(IncarnationRecord node, MessageRecord message, in Delivery delivery)
     {
         var ring = node.Epoch!.Ring;
         if (message.Ring is not null)
         {
             return message.CompareOrder(delivery.Seq.Value, delivery.Index) == 0 ||
-                Refuse("I17", $"{node} delivered {message} as seq {delivery.Seq}.{delivery.Index}", message);
+                Refuse("I17", $"{node} delivered {message} at a different position, seq {delivery.Seq}.{delivery.Index}", message);
         }
         var place = ring.Order.Count;
         if (place > 0 && ring.Order[^1].CompareOrder(delivery.Seq.Value, delivery.Index) >= 0) place = ring.Find(delivery.Seq.Value, delivery.Index);
         if (place < ring.Order.Count && ring.Order[place].CompareOrder(delivery.Seq.Value, delivery.Index) == 0)
-            return Refuse("I17", $"{node} delivered {message} as seq {delivery.Seq}.{delivery.Index}, the place of {ring.Order[place]}", message);
+            return Refuse("I17", $"{node} delivered {message} at seq {delivery.Seq}.{delivery.Index}, which is the position of {ring.Order[place]}", message);
 
         (message.Ring, message.Seq, message.Index) = (ring, delivery.Seq.Value, delivery.Index);
         ring.Order.Insert(place, message);
         if (place < ring.Order.Count - 1) AppearsLate(ring, message, place, node);
         if (message.SeenRing == ring && message.CompareOrder(message.SeenSeq, message.SeenIndex) <= 0)
         {
-            Broken("I21", $"{message} was sent after its sender had delivered seq {message.SeenSeq}.{message.SeenIndex}, yet is ordered before it", Who(message));
+            Broken("I21", $"{message} was sent after its sender had delivered seq {message.SeenSeq}.{message.SeenIndex}, but is ordered before that message", Who(message));
         }
         if (message.Sender.EpochOf(ring) is { IsClosed: true, IsPartial: false } own && message.Sender != node)
         {
@@ -92,7 +92,7 @@ public sealed partial class HistoryChecker
         return true;
     }
 
-    /// <summary>A message turns up behind places others have passed: they skipped it.</summary>
+    /// <summary>Handles a message whose first delivery is at a position that other nodes have already passed, which shows that they skipped it.</summary>
     private void AppearsLate(RingRecord ring, MessageRecord message, int place, IncarnationRecord node)
     {
         foreach (var epoch in ring.Epochs)
@@ -148,24 +148,24 @@ public sealed partial class HistoryChecker
         if (inRegular)
         {
             var rule = skipped.Level == DeliveryLevel.Safe ? "I27" : "I18";
-            Broken(rule, $"{epoch.Owner} passed over {skipped} in the regular view of ring {epoch.Ring.Id}", Who(skipped));
+            Broken(rule, $"{epoch.Owner} skipped {skipped} in the regular view of ring {epoch.Ring.Id}", Who(skipped));
             return;
         }
         if (epoch.FirstSkipped < 0 || place < epoch.FirstSkipped) epoch.FirstSkipped = place;
         if (epoch.Transitional is { } view && view.MemberSet.Contains(skipped.Sender.Index))
-            Broken("I19", $"{epoch.Owner} passed over {skipped} in {view}, to which its sender belongs", Who(skipped));
+            Broken("I19", $"{epoch.Owner} skipped {skipped} in {view}, although the sender is a member of that view", Who(skipped));
     }
 
-    /// <summary>After a gap only messages of those who come along, or came along with one of them in a recovery that failed (I28), are delivered.</summary>
+    /// <summary>Checks that after a gap a node delivers only messages from members of the transitional view, or from nodes that took part in a failed recovery with one of those members (I28).</summary>
     private void CheckAfterSkip(Epoch epoch, MessageRecord message, int place)
     {
         if (epoch.FirstSkipped < 0 || place < epoch.FirstSkipped || epoch.Transitional is not { } view) return;
         if (!options.RecoveriesRecorded || view.MemberSet.Contains(message.Sender.Index)) return;
-        if (epoch.Ring.Epochs.Exists(other => view.MemberSet.Contains(other.Owner.Index) && other.Recovered.Contains(message.Sender.Name.Node))) return;   // who moves together delivers the same (I23)
-        Broken("I19", $"{epoch.Owner} delivered {message} in {view} after a gap, though its sender does not come along", Who(message), Who(epoch.Ring.Order[epoch.FirstSkipped]));
+        if (epoch.Ring.Epochs.Exists(other => view.MemberSet.Contains(other.Owner.Index) && other.Recovered.Contains(message.Sender.Name.Node))) return;   // members of one transitional view deliver the same messages (I23)
+        Broken("I19", $"{epoch.Owner} delivered {message} in {view} after a gap, although the sender is not a member of that view", Who(message), Who(epoch.Ring.Order[epoch.FirstSkipped]));
     }
 
-    /// <summary>I20: counters of a sender rise, and none that was sent is missing while the two stay together.</summary>
+    /// <summary>Checks I20 (FIFO order): a sender's counters increase, and no sent message is missing while sender and receiver remain in the same view.</summary>
     private void CheckFifo(IncarnationRecord node, MessageRecord message)
     {
         var sender = message.Sender;
@@ -174,7 +174,7 @@ public sealed partial class HistoryChecker
         node.Fifo[sender.Index] = (message.Counter, node.View!.MemberSet.Contains(sender.Index));
         if (message.Counter < last)
         {
-            Broken("I20", $"{node} delivered {message} after number {last} of the same sender", Who(message));
+            Broken("I20", $"{node} delivered {message} after message {last} from the same sender", Who(message));
             return;
         }
         if (!together || last == 0 || !node.View!.MemberSet.Contains(sender.Index)) return;
@@ -182,7 +182,7 @@ public sealed partial class HistoryChecker
         {
             if (sender.Messages.GetValueOrDefault(missing) is { IsSent: true, IsFailed: false } hole)
             {
-                Broken("I20", $"{node} delivered {message} without {hole} of the same sender before it", Who(message), Who(hole));
+                Broken("I20", $"{node} delivered {message} without first delivering {hole} from the same sender", Who(message), Who(hole));
                 return;
             }
         }

@@ -3,7 +3,7 @@ using Membership.Totem;
 
 namespace Membership.Invariants;
 
-/// <summary>What a verdict about quorum can break: I29, I30, I32.</summary>
+/// <summary>Checks the invariants that a reported quorum state can violate: I29, I30 and I32.</summary>
 public sealed partial class HistoryChecker
 {
     private readonly Dictionary<int, (View View, bool IsQuorate)> _verdicts = [];
@@ -12,32 +12,32 @@ public sealed partial class HistoryChecker
     private readonly HashSet<RingId> _primaries = [];
     private View? _lastPrimary;
 
-    /// <summary>The settings promise one quorate side at any instant, and nothing happened that they except: I29 and I30 apply.</summary>
+    /// <summary>Whether I29 and I30 apply: the configuration guarantees at most one quorate partition at any time, and no exception to that guarantee has occurred.</summary>
     public bool HasOneQuorateSide { get; set; } = true;
 
-    /// <summary>Each primary view has a member of the last one (I30). A witness may give its votes to a side that was cut off, once nobody counts them any more: not so there.</summary>
+    /// <summary>Whether each primary view must share a member with the previous one (I30). This does not hold with a witness, which may grant its votes to a disjoint partition once no other partition counts them.</summary>
     public bool HasContinuity { get; set; } = true;
 
-    /// <summary>Verdicts told, counted at every incarnation.</summary>
+    /// <summary>The number of reported quorum states, summed over all incarnations.</summary>
     public long Verdicts { get; private set; }
 
-    /// <summary>Views that were quorate somewhere.</summary>
+    /// <summary>The number of views that were quorate on at least one node.</summary>
     public int Primaries => _primaries.Count;
 
-    /// <summary>A node tells its verdict.</summary>
+    /// <summary>Records and checks a quorum state that a node reported.</summary>
     public void QuorumChanged(int incarnation, long at, QuorumState state)
     {
         Verdicts++;
         if (state.View is not { } view) return;
         var node = _incarnations[incarnation];
         _verdicts[incarnation] = (view, state.IsQuorate);
-        if (!view.Members.Contains(node.Name)) Broken("I32", $"{node} tells a verdict about view {view.Id}, which it is not in");
-        if (state.IsQuorate && state.IsSynchronizing) Broken("I32", $"{node} tells that it is quorate in view {view.Id} before all reports are there");
+        if (!view.Members.Contains(node.Name)) Broken("I32", $"{node} reported a quorum state for view {view.Id}, of which it is not a member");
+        if (state.IsQuorate && state.IsSynchronizing) Broken("I32", $"{node} reported quorum in view {view.Id} before all members' quorum reports had arrived");
         if (!state.IsSynchronizing) CheckAgreement(node, view, state);
         if (state.IsQuorate) CheckUniqueness(node, view, at);
     }
 
-    /// <summary>All members of a ring tell the same verdicts about it in the same order, each as far as it gets.</summary>
+    /// <summary>Checks that all members of a ring report the same sequence of quorum states for it, or a prefix of that sequence.</summary>
     private void CheckAgreement(IncarnationRecord node, View view, QuorumState state)
     {
         var ring = view.Id.Ring;
@@ -46,7 +46,7 @@ public sealed partial class HistoryChecker
         var place = _verdictsTold.GetValueOrDefault((node.Index, ring));
         _verdictsTold[(node.Index, ring)] = place + 1;
         if (place == verdicts.Count) verdicts.Add(verdict);
-        else if (verdicts[place] != verdict) Broken("I32", $"in ring {ring} {node} tells as verdict {place + 1} '{verdict}', another member '{verdicts[place]}'");
+        else if (verdicts[place] != verdict) Broken("I32", $"quorum state {place + 1} of ring {ring} differs: {node} reported '{verdict}', another member reported '{verdicts[place]}'");
     }
 
     private void CheckUniqueness(IncarnationRecord node, View view, long at)
@@ -55,11 +55,11 @@ public sealed partial class HistoryChecker
         foreach (var (other, verdict) in _verdicts)
         {
             if (!verdict.IsQuorate || _incarnations[other].Stopped is not null || Shares(verdict.View, view)) continue;
-            Broken("I29", $"at {at / 1e6:F3} ms {node} is quorate in {Members(view)} while {_incarnations[other]} is in {Members(verdict.View)}");
+            Broken("I29", $"split brain at {at / 1e6:F3} ms: {node} is quorate in {Members(view)} while {_incarnations[other]} is quorate in {Members(verdict.View)}");
         }
 
         if (!_primaries.Add(view.Id.Ring)) return;
-        if (HasContinuity && _lastPrimary is { } last && !Shares(last, view)) Broken("I30", $"primary view {Members(view)} has no member of the one before, {Members(last)}");
+        if (HasContinuity && _lastPrimary is { } last && !Shares(last, view)) Broken("I30", $"primary view {Members(view)} shares no member with the previous primary view {Members(last)}");
         _lastPrimary = view;
     }
 

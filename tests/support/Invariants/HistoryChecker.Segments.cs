@@ -2,19 +2,19 @@ using Membership.Totem;
 
 namespace Membership.Invariants;
 
-/// <summary>Cuts a history of days into segments, so that each can be checked as a whole and then dropped.</summary>
+/// <summary>Splits a history that spans days into segments, so that each segment can be checked completely and then discarded.</summary>
 public sealed partial class HistoryChecker
 {
-    /// <summary>Events, messages and views that this segment holds.</summary>
+    /// <summary>The number of events, messages and views that this segment holds.</summary>
     public int Size => _graph.Count + _incarnations.Sum(static node => node.Events.Count);
 
-    /// <summary>No view is half installed and no message half delivered: the next segment needs nothing of this one's order.</summary>
+    /// <summary>Whether the segment can end now. No view is partly installed and no message is partly delivered, so the next segment does not need this segment's message order.</summary>
     public bool CanEndSegment => Healthy.All(IsLevelWithItsRing);
 
-    /// <summary>Checks this segment as a whole and returns the checker of the next one. Requires <see cref="CanEndSegment"/>.</summary>
+    /// <summary>Runs the whole-history checks on this segment and returns the checker for the next one. Requires <see cref="CanEndSegment"/>.</summary>
     /// <remarks>
-    /// The next segment starts with each node's current view, groups, quorum state and undelivered messages. Incarnations get new numbers:
-    /// ask <see cref="IndexOf"/>.
+    /// The next segment starts with each node's current view, groups, quorum state and undelivered messages. Incarnations get new indexes,
+    /// which <see cref="IndexOf"/> returns.
     /// </remarks>
     public HistoryChecker EndSegment()
     {

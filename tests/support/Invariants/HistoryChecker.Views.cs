@@ -3,17 +3,17 @@ using Membership.Totem;
 
 namespace Membership.Invariants;
 
-/// <summary>What an installed view can break: I7 to I11, and at the end of an epoch I22 and I23.</summary>
+/// <summary>Checks the invariants that installing a view can violate: I7 to I11, and at the end of an epoch also I22 and I23.</summary>
 public sealed partial class HistoryChecker
 {
-    /// <summary>A view was installed.</summary>
+    /// <summary>Records and checks the installation of a view on a node.</summary>
     public void Installed(int incarnation, long at, ViewId id, IReadOnlyList<ViewMember> members)
     {
         var node = _incarnations[incarnation];
         var view = Record(node, id, members);
         node.Events.Add(new HistoryEvent(HistoryEventKind.View, at, view.Graph));
         view.InstalledBy.Add(node.Index);
-        if (!view.MemberSet.Contains(node.Index)) Broken("I8", $"{node} installed {view} without being in it");
+        if (!view.MemberSet.Contains(node.Index)) Broken("I8", $"{node} installed {view} without being a member of it");
 
         var before = node.View;
         node.View = view;
@@ -30,7 +30,7 @@ public sealed partial class HistoryChecker
         if (exists)
         {
             if (!members.SequenceEqual(known!.Members))
-                Broken("I7", $"{node} installed {id} with members ({string.Join(',', members.Select(member => member.Node.Value))}), others with {known}");
+                Broken("I7", $"{node} installed {id} with members ({string.Join(',', members.Select(member => member.Node.Value))}), but other nodes installed {known}");
             return known;
         }
         known = new ViewRecord(_graph.Count, id, [.. members]);
@@ -49,14 +49,14 @@ public sealed partial class HistoryChecker
     {
         var mustBeRegular = before is null || before.Id.IsTransitional;
         if (mustBeRegular != view.Id.IsTransitional) return true;
-        Broken("I9", before is null ? $"{node} began with {view}" : $"{node} installed {view} directly after {before}");
+        Broken("I9", before is null ? $"{node} installed {view} as its first view" : $"{node} installed {view} directly after {before}");
         return false;
     }
 
     private void EnterTransitional(IncarnationRecord node, ViewRecord before, ViewRecord view)
     {
         node.Epoch!.Transitional = view;
-        if (view.Id.OldRing != before.Id.Ring) Broken("I10", $"{node} installed {view}, which does not lead out of {before}");
+        if (view.Id.OldRing != before.Id.Ring) Broken("I10", $"{node} installed {view}, whose old ring is not the ring of {before}");
         Comes(node, view, before);
     }
 
@@ -64,7 +64,7 @@ public sealed partial class HistoryChecker
     {
         if (before is not null)
         {
-            if (view.Id.Ring != before.Id.Ring) Broken("I10", $"{node} installed {view}, to which {before} does not lead");
+            if (view.Id.Ring != before.Id.Ring) Broken("I10", $"{node} installed {view}, which is not the new ring of {before}");
             Comes(node, before, view);
         }
         var identity = node.Identity;
@@ -81,13 +81,13 @@ public sealed partial class HistoryChecker
         node.Epochs.Add(next);
     }
 
-    /// <summary>Everybody of a transitional view is in the regular one beside it.</summary>
+    /// <summary>Checks that every member of a transitional view is also a member of the adjacent regular view.</summary>
     private void Comes(IncarnationRecord node, ViewRecord transitional, ViewRecord regular)
     {
         foreach (var member in transitional.Members)
         {
             if (!regular.MemberSet.Contains(Incarnation(member).Index))
-                Broken("I10", $"{node} installed {transitional} with {member.Node}/{(ushort)member.Incarnation:x4}, who is not in {regular}");
+                Broken("I10", $"{node} installed {transitional} with {member.Node}/{(ushort)member.Incarnation:x4}, which is not in {regular}");
         }
     }
 
@@ -106,8 +106,8 @@ public sealed partial class HistoryChecker
         var difference = epoch.Ring.Order.Find(message => message.DeliveredBy.Contains(first.Owner.Index) != message.DeliveredBy.Contains(epoch.Owner.Index));
         Broken(
             "I23",
-            $"{first.Owner} and {epoch.Owner} went together through {through} but delivered {first.Count} and {epoch.Count} messages of ring {epoch.Ring.Id}",
-            difference is null ? "the same messages in another order" : Who(difference));
+            $"{first.Owner} and {epoch.Owner} both installed {through} but delivered {first.Count} and {epoch.Count} messages of ring {epoch.Ring.Id}",
+            difference is null ? "the same messages in a different order" : Who(difference));
     }
 
     private void CheckOwnMessages(Epoch epoch)
@@ -121,7 +121,7 @@ public sealed partial class HistoryChecker
         }
     }
 
-    /// <summary>A sender that does not come along may have sent what this node never sees: I20 starts anew when it returns.</summary>
+    /// <summary>Resets the FIFO gap check (I20) for senders outside the view, because they may send messages that this node never receives.</summary>
     private static void ForgetAbsentSenders(IncarnationRecord node, ViewRecord view)
     {
         for (var sender = 0; sender < node.Fifo.Count; sender++)

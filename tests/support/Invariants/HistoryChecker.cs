@@ -4,38 +4,38 @@ using Membership.Totem;
 
 namespace Membership.Invariants;
 
-/// <summary>What is known of how a history was recorded.</summary>
+/// <summary>Describes how completely a history was recorded.</summary>
 public sealed record HistoryOptions
 {
-    /// <summary>Every incarnation of the cluster records here; a message of an unknown one is then a violation of I1.</summary>
+    /// <summary>Whether every incarnation in the cluster records its events in this checker. If so, a message from an unknown incarnation violates I1.</summary>
     public bool AllObserved { get; init; } = true;
 
-    /// <summary><see cref="HistoryChecker.Recovering"/> is called for each recovery, so that I19 can be strict about obligations (I28).</summary>
+    /// <summary>Whether <see cref="HistoryChecker.Recovering"/> is called for each recovery. If so, the check of I19 can be strict about delivery obligations (I28).</summary>
     public bool RecoveriesRecorded { get; init; } = true;
 }
 
-/// <summary>How a history ends.</summary>
+/// <summary>Describes the state of the cluster at the end of a history, which determines the liveness checks that apply.</summary>
 public sealed record HistoryEnding
 {
-    /// <summary>No message is in flight and no fault was active for twice (token + consensus): the liveness rules apply.</summary>
+    /// <summary>Whether the liveness invariants apply: no message is in flight, and no fault was active for twice the sum of the token and consensus timeouts.</summary>
     public bool IsQuiesced { get; init; }
 
-    /// <summary>Sets of incarnations (as <see cref="HistoryChecker.Begin"/> numbered them) that can talk to each other and to nobody else; null where unknown.</summary>
+    /// <summary>The sets of incarnations that can reach each other and no other node, as indexes from <see cref="HistoryChecker.Begin"/>. Null if unknown.</summary>
     public IReadOnlyList<IReadOnlyList<int>>? Cliques { get; init; }
 
-    /// <summary>From this time on nothing happened that excuses a new view (I15); null where there is no such time.</summary>
+    /// <summary>The time after which no event justifies a new view (I15). Null if there is no such time.</summary>
     public long? CalmSince { get; init; }
 }
 
-/// <summary>A history of a cluster and the oracle over it: takes the events of all incarnations in the order of time and checks I1 to I40.</summary>
+/// <summary>The test oracle for a cluster history. It receives the events of all incarnations in time order and checks the invariants I1 to I40.</summary>
 /// <remarks>
-/// Source of the rules: docs/protocol/invariants.md (Moser, Amir, Melliar-Smith, Agarwal: Extended Virtual Synchrony, and TOCS'95).
-/// Safety that one event can break is checked at once and costs constant time per delivery; the rest in <see cref="Finish"/>.
-/// Not thread-safe. Used by the simulator, by schedule tests and by end-to-end histories (<see cref="JsonHistory"/>).
+/// The invariants are defined in docs/protocol/invariants.md (Moser, Amir, Melliar-Smith, Agarwal: Extended Virtual Synchrony, and TOCS'95).
+/// Safety properties that a single event can violate are checked immediately, in constant time per delivery. <see cref="Finish"/> checks the rest.
+/// Not thread-safe. Used by the simulator, by the schedule tests and for end-to-end histories (<see cref="JsonHistory"/>).
 /// </remarks>
 public sealed partial class HistoryChecker(HistoryOptions options)
 {
-    /// <summary>More violations than this are not recorded: the first explain the rest.</summary>
+    /// <summary>The maximum number of violations recorded. Later violations usually follow from the first ones.</summary>
     public const int ViolationsMax = 50;
 
     private readonly Dictionary<ViewMember, IncarnationRecord> _byName = [];
@@ -50,23 +50,23 @@ public sealed partial class HistoryChecker(HistoryOptions options)
     {
     }
 
-    /// <summary>What was broken so far.</summary>
+    /// <summary>The invariant violations found so far.</summary>
     public IReadOnlyList<Violation> Violations => _violations;
 
-    /// <summary>Regular views that were installed by somebody.</summary>
+    /// <summary>The number of regular views that at least one node installed.</summary>
     public int RegularViews { get; private set; }
 
-    /// <summary>Deliveries, counted at every incarnation.</summary>
+    /// <summary>The number of message deliveries, summed over all incarnations.</summary>
     public long Deliveries { get; private set; }
 
-    /// <summary>Messages accepted by their senders.</summary>
+    /// <summary>The number of messages that nodes accepted for sending.</summary>
     public long Sends { get; private set; }
 
-    /// <summary>Registers a start of a node. Returns the number by which the other calls name it.</summary>
-    /// <param name="node">The node and its boot; unique for ever.</param>
-    /// <param name="hasDisk">False when it starts without the disk of its last start: a new identity for I11.</param>
-    /// <param name="joinsLate">Its recording begins in the middle of its life.</param>
-    /// <param name="recordsSends">False when only its deliveries are recorded: the first delivery of a message then stands for its sending.</param>
+    /// <summary>Registers an incarnation (one run of a node) and returns the index that identifies it in the other calls.</summary>
+    /// <param name="node">The node id and incarnation id. The pair is never reused.</param>
+    /// <param name="hasDisk">False if the node starts without the disk of its previous run, which makes it a new identity for I11.</param>
+    /// <param name="joinsLate">True if recording starts after the incarnation has already been running.</param>
+    /// <param name="recordsSends">False if only its deliveries are recorded. The first delivery of each of its messages then counts as the send.</param>
     public int Begin(ViewMember node, bool hasDisk = true, bool joinsLate = false, bool recordsSends = true)
     {
         var incarnation = Incarnation(node);
@@ -80,22 +80,22 @@ public sealed partial class HistoryChecker(HistoryOptions options)
         return incarnation.Index;
     }
 
-    /// <summary>The number of an incarnation that <see cref="Begin"/> registered or that others spoke of.</summary>
+    /// <summary>Returns the index of an incarnation that <see cref="Begin"/> registered or that another node's events mention.</summary>
     public int IndexOf(ViewMember node) => Incarnation(node).Index;
 
-    /// <summary>Events of one incarnation, in its order.</summary>
+    /// <summary>Returns the events of one incarnation in the order in which they occurred.</summary>
     public IReadOnlyList<HistoryEvent> Events(int incarnation) => _incarnations[incarnation].Events;
 
-    /// <summary>The message or view an event is about, in words.</summary>
+    /// <summary>Formats an event together with the message or view that it refers to.</summary>
     public string Describe(HistoryEvent happened) =>
         happened.Subject < 0 ? happened.Kind.ToString() : $"{happened.Kind} {_graph[happened.Subject]}";
 
-    /// <summary>A message was accepted.</summary>
+    /// <summary>Records that a node accepted a message for sending.</summary>
     public void Sent(int incarnation, long at, ulong counter, ulong hash, int size, DeliveryLevel level)
     {
         var sender = _incarnations[incarnation];
         var message = Message(sender, counter);
-        if (message.IsSent) Broken("I1", $"{sender} accepted two messages under the counter {counter}", message.ToString());
+        if (message.IsSent) Broken("I1", $"{sender} accepted two messages with the same counter {counter}", message.ToString());
         message.IsSent = true;
         message.SentAt = at;
         message.Hash = hash;
@@ -111,7 +111,7 @@ public sealed partial class HistoryChecker(HistoryOptions options)
         sender.Events.Add(new HistoryEvent(HistoryEventKind.Send, at, message.Graph));
     }
 
-    /// <summary>An accepted message was withdrawn by its sender.</summary>
+    /// <summary>Records that a sender withdrew a message that it had accepted.</summary>
     public void Failed(int incarnation, long at, ulong counter)
     {
         var sender = _incarnations[incarnation];
@@ -122,7 +122,7 @@ public sealed partial class HistoryChecker(HistoryOptions options)
         if (message.Ring is not null) Broken("I24", $"{sender} withdrew {message}, but it was delivered", Who(message));
     }
 
-    /// <summary>A node took part in a recovery from its old ring together with these nodes (finished or not).</summary>
+    /// <summary>Records that a node took part in a recovery of its old ring with the given members, whether or not the recovery completed.</summary>
     public void Recovering(int incarnation, RingId old, IReadOnlyList<NodeId> members)
     {
         if (_incarnations[incarnation].Epoch is not { } epoch || epoch.Ring.Id != old) return;
@@ -132,13 +132,13 @@ public sealed partial class HistoryChecker(HistoryOptions options)
         }
     }
 
-    /// <summary>The process died.</summary>
+    /// <summary>Records that a node's process crashed.</summary>
     public void Crashed(int incarnation, long at) => Stop(incarnation, at, HistoryEventKind.Crash);
 
-    /// <summary>The node left on purpose.</summary>
+    /// <summary>Records that a node left the cluster gracefully.</summary>
     public void Left(int incarnation, long at) => Stop(incarnation, at, HistoryEventKind.Leave);
 
-    /// <summary>The recording of a healthy node ends.</summary>
+    /// <summary>Records that the recording of a healthy node ends.</summary>
     public void Ended(int incarnation, long at) => _incarnations[incarnation].Events.Add(new HistoryEvent(HistoryEventKind.End, at, -1));
 
     private void Stop(int incarnation, long at, HistoryEventKind kind)

@@ -5,10 +5,10 @@ using Membership.Totem;
 
 namespace Membership.Invariants;
 
-/// <summary>Reads the event streams of <c>mbr ring tail --json</c> and <c>mbr ring send --json</c> (design, event streams for scripts) into a checker.</summary>
+/// <summary>Reads the event streams of <c>mbr ring tail --json</c> and <c>mbr ring send --json</c> into a history checker.</summary>
 /// <remarks>
-/// All daemons must share one monotonic clock (one machine). Sends are known once they were ordered, so they are entered first:
-/// I1 then means "sent at all", not "sent earlier". Streams that end with a <c>cut</c> line are refused: their end proves nothing.
+/// All daemons must run on one host, so that they share a monotonic clock. A send is reported only after it was ordered, so all sends are recorded first.
+/// I1 then checks only that a message was sent, not that it was sent before delivery. A stream with a <c>cut</c> line is rejected because it is incomplete.
 /// </remarks>
 public sealed class JsonHistory
 {
@@ -17,8 +17,8 @@ public sealed class JsonHistory
     private readonly List<(ViewMember Sender, JsonElement Event)> _sends = [];
     private readonly Dictionary<ViewMember, DeliveryLevel> _levels = [];
 
-    /// <summary>Adds the tail of one daemon. Its incarnation is found in its first view.</summary>
-    /// <exception cref="FormatException">A line is not what the format says, or the stream was cut.</exception>
+    /// <summary>Adds the <c>ring tail</c> output of one daemon, and returns the daemon's incarnation as listed in its first view.</summary>
+    /// <exception cref="FormatException">A line is malformed, or the stream was interrupted.</exception>
     public ViewMember AddTail(NodeId node, IEnumerable<string> lines)
     {
         ViewMember? self = null;
@@ -27,22 +27,22 @@ public sealed class JsonHistory
         {
             number++;
             var kind = happened.GetProperty("event").GetString();
-            if (kind == "cut") throw new FormatException($"the tail of node {node} was cut at line {number}: its end is unknown");
+            if (kind == "cut") throw new FormatException($"the ring tail stream of node {node} was interrupted at line {number} and is incomplete");
             if (self is null && kind == "view") self = Members(happened).Find(member => member.Node == node);
             _events.Add((happened.GetProperty("t_ns").GetInt64(), _streams.Count, number, happened));
         }
-        _streams.Add(self ?? throw new FormatException($"the tail of node {node} shows no view with node {node} in it"));
+        _streams.Add(self ?? throw new FormatException($"the ring tail stream of node {node} has no view that includes node {node}"));
         return self.Value;
     }
 
-    /// <summary>Adds what one <c>ring send</c> to this incarnation reported.</summary>
+    /// <summary>Adds the output of one <c>ring send</c> command that sent messages through the given incarnation.</summary>
     public void AddSends(ViewMember sender, DeliveryLevel level, IEnumerable<string> lines)
     {
         foreach (var happened in Parse(lines)) _sends.Add((sender, happened));
         _levels[sender] = level;
     }
 
-    /// <summary>Feeds everything, in the order of time, to a new checker. Senders whose <c>ring send</c> was not added are not observed.</summary>
+    /// <summary>Feeds all events to a new checker in time order. Sends are not checked for senders whose <c>ring send</c> output was not added.</summary>
     public HistoryChecker Read(bool tailsJoinLate)
     {
         var checker = new HistoryChecker(new HistoryOptions { AllObserved = false, RecoveriesRecorded = false });
@@ -69,7 +69,7 @@ public sealed class JsonHistory
                 checker.Failed(sender, at, counter);
                 break;
             case var other:
-                throw new FormatException($"ring send wrote an event '{other}'");
+                throw new FormatException($"unexpected event '{other}' in the output of ring send");
         }
     }
 
@@ -93,12 +93,12 @@ public sealed class JsonHistory
                 checker.Delivered(node, at, delivery, Hash(happened), happened.GetProperty("size").GetInt32());
                 break;
             case var other:
-                throw new FormatException($"ring tail wrote an event '{other}'");
+                throw new FormatException($"unexpected event '{other}' in the output of ring tail");
         }
     }
 
-    /// <summary>Reads representative.sequence-hex.incarnation.</summary>
-    /// <exception cref="FormatException">The text is something else.</exception>
+    /// <summary>Parses a ring id in the format representative.sequence-hex.incarnation.</summary>
+    /// <exception cref="FormatException">The text is not a ring id.</exception>
     public static RingId ParseRingId(string text)
     {
         var parts = text.Split('.');
@@ -109,8 +109,8 @@ public sealed class JsonHistory
             ulong.Parse(parts[2], NumberStyles.HexNumber, CultureInfo.InvariantCulture) << 32);
     }
 
-    /// <summary>Reads a ring id, or <c>t:NEW/OLD</c>.</summary>
-    /// <exception cref="FormatException">The text is something else.</exception>
+    /// <summary>Parses a view id: a ring id for a regular view, or <c>t:NEW/OLD</c> for a transitional view.</summary>
+    /// <exception cref="FormatException">The text is not a view id.</exception>
     public static ViewId ParseViewId(string text)
     {
         if (!text.StartsWith("t:", StringComparison.Ordinal)) return ViewId.Regular(ParseRingId(text));

@@ -2,49 +2,49 @@ using Membership.Totem;
 
 namespace Membership.Invariants;
 
-/// <summary>A broken guarantee: which one, in words, and the events that show it.</summary>
-/// <param name="Id">I1 to I40 of docs/protocol/invariants.md.</param>
-/// <param name="Sentence">What happened, to whom.</param>
-/// <param name="Events">The events concerned, oldest first.</param>
+/// <summary>An invariant violation, with a description and the events that show it.</summary>
+/// <param name="Id">The invariant, I1 to I40 in docs/protocol/invariants.md.</param>
+/// <param name="Sentence">A description of the violation and the nodes involved.</param>
+/// <param name="Events">The relevant events, oldest first.</param>
 public sealed record Violation(string Id, string Sentence, IReadOnlyList<string> Events)
 {
-    /// <summary>Id, sentence and events, one a line.</summary>
+    /// <summary>Formats the invariant id and the description, followed by one line per event.</summary>
     public override string ToString() => $"{Id}: {Sentence}{string.Concat(Events.Select(line => $"\n    {line}"))}";
 }
 
-/// <summary>What an event of a history is.</summary>
+/// <summary>The type of an event in a recorded history.</summary>
 public enum HistoryEventKind
 {
-    /// <summary>A message was accepted for the ring.</summary>
+    /// <summary>The node accepted a message for sending on the ring.</summary>
     Send,
 
-    /// <summary>A message was handed to the application.</summary>
+    /// <summary>The node delivered a message to the application.</summary>
     Deliver,
 
-    /// <summary>A view was installed.</summary>
+    /// <summary>The node installed a view.</summary>
     View,
 
     /// <summary>The node withdrew a message it had accepted.</summary>
     Failed,
 
-    /// <summary>The process died.</summary>
+    /// <summary>The node's process crashed.</summary>
     Crash,
 
-    /// <summary>The node left on purpose.</summary>
+    /// <summary>The node left the cluster gracefully.</summary>
     Leave,
 
     /// <summary>The recording stopped while the node was healthy.</summary>
     End,
 }
 
-/// <summary>One event of one incarnation. <c>Subject</c> is the graph number of its message or view, or -1.</summary>
-/// <param name="At">Nanoseconds of the clock that all incarnations of the history share.</param>
+/// <summary>One event of one incarnation. <c>Subject</c> is the index of its message or view in the ordering graph, or -1 if it has neither.</summary>
+/// <param name="At">The time in nanoseconds, on the clock that all incarnations in the history share.</param>
 public readonly record struct HistoryEvent(HistoryEventKind Kind, long At, int Subject);
 
-/// <summary>One message: what its sender said about it, and where it was ordered.</summary>
+/// <summary>One message: the attributes that its sender recorded, and its position in the total order.</summary>
 internal sealed class MessageRecord(int graph, IncarnationRecord sender, ulong counter)
 {
-    /// <summary>Number in the graph of I16 and in <see cref="HistoryEvent.Subject"/>.</summary>
+    /// <summary>The message's vertex in the ordering graph (I16). Also used as <see cref="HistoryEvent.Subject"/>.</summary>
     public int Graph { get; } = graph;
 
     public IncarnationRecord Sender { get; } = sender;
@@ -63,27 +63,27 @@ internal sealed class MessageRecord(int graph, IncarnationRecord sender, ulong c
 
     public DeliveryLevel Level { get; set; }
 
-    /// <summary>Regular views its sender had installed when it was sent.</summary>
+    /// <summary>The number of regular views that the sender had installed when it sent the message.</summary>
     public int ViewsAtSend { get; set; }
 
-    /// <summary>Ring and place of the last message the sender had delivered when it sent this one.</summary>
+    /// <summary>The ring of the last message that the sender delivered before sending this one. The next two properties hold that message's position.</summary>
     public RingRecord? SeenRing { get; set; }
 
     public ulong SeenSeq { get; set; }
 
     public int SeenIndex { get; set; }
 
-    /// <summary>The ring that ordered it; null until somebody delivered it.</summary>
+    /// <summary>The ring that ordered the message. Null until a node delivers the message.</summary>
     public RingRecord? Ring { get; set; }
 
     public ulong Seq { get; set; }
 
     public int Index { get; set; }
 
-    /// <summary>Somebody delivered it in the regular view.</summary>
+    /// <summary>Whether any node delivered the message in the regular view.</summary>
     public bool InRegular { get; set; }
 
-    /// <summary>Transitional views in which somebody delivered it.</summary>
+    /// <summary>The transitional views in which any node delivered the message.</summary>
     public List<ViewRecord>? InTransitional { get; set; }
 
     public IncarnationSet DeliveredBy;
@@ -94,7 +94,7 @@ internal sealed class MessageRecord(int graph, IncarnationRecord sender, ulong c
         $"message {Sender}#{Counter}" + (Ring is null ? "" : $" ({Ring.Id} seq {Seq}.{Index}{(Level == DeliveryLevel.Safe ? " safe" : "")})");
 }
 
-/// <summary>One view as some incarnation first showed it.</summary>
+/// <summary>A view as reported by the first incarnation that installed it.</summary>
 internal sealed class ViewRecord(int graph, ViewId id, ViewMember[] members)
 {
     public int Graph { get; } = graph;
@@ -107,14 +107,14 @@ internal sealed class ViewRecord(int graph, ViewId id, ViewMember[] members)
 
     public IncarnationSet InstalledBy;
 
-    /// <summary>Of a transitional view: the first epoch that ended through it, for I23.</summary>
+    /// <summary>For a transitional view, the first epoch that ended with it. Later epochs are compared with this one to check I23.</summary>
     public Epoch? FirstClosed { get; set; }
 
     public override string ToString() =>
         $"{(Id.IsTransitional ? "transitional" : "regular")} view {Id} ({string.Join(',', Members.Select(member => member.Node.Value))})";
 }
 
-/// <summary>All messages known of one ring, in its order, and everybody's epoch in it.</summary>
+/// <summary>One ring: all its known messages in total order, and the epoch of each member.</summary>
 internal sealed class RingRecord(RingId id)
 {
     public RingId Id { get; } = id;
@@ -125,10 +125,10 @@ internal sealed class RingRecord(RingId id)
 
     public List<Epoch> Epochs { get; } = [];
 
-    /// <summary>I26 holds already: every member was seen to install the view.</summary>
+    /// <summary>Whether every member is known to have installed the regular view, so that I26 needs no further checks.</summary>
     public bool IsInstalledByAll { get; set; }
 
-    /// <summary>First place in the order at or after (seq, index).</summary>
+    /// <summary>Returns the first position in the total order that is at or after (seq, index).</summary>
     public int Find(ulong seq, int index)
     {
         var (low, high) = (0, Order.Count);
@@ -142,26 +142,26 @@ internal sealed class RingRecord(RingId id)
     }
 }
 
-/// <summary>One incarnation's stay in one ring: from its regular view to the next regular view, the transitional one included.</summary>
+/// <summary>The period that one incarnation spends in one ring: from its regular view to the next regular view, including the transitional view.</summary>
 internal sealed class Epoch(IncarnationRecord owner, RingRecord ring, bool isPartial)
 {
     public IncarnationRecord Owner { get; } = owner;
 
     public RingRecord Ring { get; } = ring;
 
-    /// <summary>The recording began inside this epoch: what came before is unknown.</summary>
+    /// <summary>Whether recording began during this epoch, so that its earlier events are unknown.</summary>
     public bool IsPartial { get; } = isPartial;
 
-    /// <summary>Place in the ring's order after the last delivery; -1 before the first of a partial epoch.</summary>
+    /// <summary>The position in the ring's total order after the last delivery. In a partial epoch, -1 until the first delivery.</summary>
     public int Position { get; set; } = isPartial ? -1 : 0;
 
-    /// <summary>Place after the last delivery in the regular view.</summary>
+    /// <summary>The position in the total order after the last delivery in the regular view.</summary>
     public int RegularEnd { get; set; }
 
-    /// <summary>First place that was passed over in the transitional view; -1 while none was.</summary>
+    /// <summary>The first position that was skipped in the transitional view, or -1 if none was skipped.</summary>
     public int FirstSkipped { get; set; } = -1;
 
-    /// <summary>Hash over what was delivered, in order, for I23 and I24.</summary>
+    /// <summary>An order-dependent hash of the delivered messages, used to check I23 and I24.</summary>
     public ulong Chain { get; set; }
 
     public int Count { get; set; }
@@ -170,18 +170,18 @@ internal sealed class Epoch(IncarnationRecord owner, RingRecord ring, bool isPar
 
     public bool IsClosed { get; set; }
 
-    /// <summary>Nodes that took part with the owner in a recovery of this ring, finished or not (I28).</summary>
+    /// <summary>The nodes that took part with the owner in a recovery of this ring, whether or not the recovery completed (I28).</summary>
     public List<Links.NodeId> Recovered { get; } = [];
 }
 
-/// <summary>One start of one node.</summary>
+/// <summary>The recorded history of one incarnation, which is one run of a node's daemon.</summary>
 internal sealed class IncarnationRecord(int index, ViewMember name, Identity identity)
 {
     public int Index { get; } = index;
 
     public ViewMember Name { get; } = name;
 
-    /// <summary>False when other nodes speak of it but it recorded nothing.</summary>
+    /// <summary>Whether the incarnation records its own events. False if it appears only in the events of other nodes.</summary>
     public bool IsObserved { get; set; }
 
     public bool RecordsSends { get; set; }
@@ -192,7 +192,7 @@ internal sealed class IncarnationRecord(int index, ViewMember name, Identity ide
 
     public List<HistoryEvent> Events { get; } = [];
 
-    /// <summary>By counter.</summary>
+    /// <summary>The messages that this incarnation sent, by message counter.</summary>
     public Dictionary<ulong, MessageRecord> Messages { get; } = [];
 
     public List<Epoch> Epochs { get; } = [];
@@ -201,12 +201,12 @@ internal sealed class IncarnationRecord(int index, ViewMember name, Identity ide
 
     public ViewRecord? View { get; set; }
 
-    /// <summary>Crash or leave; null while it runs or ended healthy.</summary>
+    /// <summary>How the incarnation stopped: by a crash or by leaving. Null if it is running or was healthy when recording ended.</summary>
     public HistoryEventKind? Stopped { get; set; }
 
     public GroupRecord Groups { get; } = new();
 
-    /// <summary>By sender: the last counter delivered, and whether the sender has stayed since.</summary>
+    /// <summary>For each sender, the last delivered counter and whether the sender has remained in this node's view since then.</summary>
     public List<(ulong Counter, bool Together)> Fifo { get; } = [];
 
     public bool HasInstalled(RingRecord ring) => ring.Regular is { } view && view.InstalledBy.Contains(Index);
@@ -223,7 +223,7 @@ internal sealed class IncarnationRecord(int index, ViewMember name, Identity ide
     public override string ToString() => $"{Name.Node}/{(ushort)Name.Incarnation:x4}";
 }
 
-/// <summary>A node with one disk: what I11 counts along. A restart without the disk starts a new one.</summary>
+/// <summary>A node together with its disk, across restarts. I11 requires increasing ring sequence numbers per identity. A restart without the disk creates a new identity.</summary>
 internal sealed class Identity
 {
     public ulong LastSequence { get; set; }
@@ -231,7 +231,7 @@ internal sealed class Identity
     public bool HasInstalled { get; set; }
 }
 
-/// <summary>A set of incarnations: 64 without allocation, more with.</summary>
+/// <summary>A set of incarnation indexes. Only indexes of 64 and above cause allocations.</summary>
 internal struct IncarnationSet
 {
     private ulong _low;

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Membership.Cpg.Tests;
 
-/// <summary>The path of a message: nothing is allocated, nothing is copied, nothing is searched.</summary>
+/// <summary>Tests the hot path of a group message, which must not allocate, copy or search.</summary>
 public sealed class AllocationTests
 {
     [Fact]
@@ -66,7 +66,7 @@ public sealed class AllocationTests
         return core;
     }
 
-    /// <summary>Keeps the last message in one buffer.</summary>
+    /// <summary>An effects stub that keeps the last submitted message in a reused buffer.</summary>
     private sealed class Quiet : ICpgEffects
     {
         public static readonly ViewMember Self = new(new NodeId(1), 1);
@@ -83,7 +83,7 @@ public sealed class AllocationTests
 
         public Delivery Place() => new(Ring, new Seq(_counter), 0, Self.Node, Self.Incarnation, _counter, DeliveryLevel.Agreed, 2);
 
-        /// <summary>Delivers the control messages so far.</summary>
+        /// <summary>Delivers all control messages submitted so far.</summary>
         public void Order(CpgNode core)
         {
             foreach (var message in _control) core.OnMessage(Place(), message, this);

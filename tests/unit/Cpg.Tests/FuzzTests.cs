@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace Membership.Cpg.Tests;
 
-/// <summary>Whatever bytes are ordered: counted, dropped alike, never thrown over, never kept without bound.</summary>
+/// <summary>Fuzzes the group layer. Invalid messages must be counted and dropped identically on all members, without exceptions or unbounded memory use.</summary>
 public sealed class FuzzTests(ITestOutputHelper output)
 {
     private const int Rounds = 60_000;
@@ -23,7 +23,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
         channel.Settle();
         for (var round = 0; round < Rounds; round++)
         {
-            channel.Nodes[random.Next(3)].SubmitRaw(Spoiled(random, channel.Nodes[0].Ring!.Id)); // the ring was formed above
+            channel.Nodes[random.Next(3)].SubmitRaw(Spoiled(random, channel.Nodes[0].Ring!.Id)); // not null: the ring was formed above
             if (random.Next(1000) == 0) channel.Form([0], [1, 2]);
             if (random.Next(500) != 0) continue;
             channel.Form([0, 1, 2]);
@@ -45,7 +45,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
         foreach (var error in Enum.GetValues<GroupError>())
         {
             output.WriteLine($"{error} {counters.Dropped(error)}");
-            if (error != GroupError.TooMany) Assert.True(counters.Dropped(error) > 0, $"{error} never happened");
+            if (error != GroupError.TooMany) Assert.True(counters.Dropped(error) > 0, $"the fuzzer never triggered {error}");
         }
     }
 
@@ -61,7 +61,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
         for (var round = 0; round < 20_000; round++)
         {
             byte[][] messages = [.. Enumerable.Range(0, 4).Select(part => JoinList(random, ring, (uint)part))];
-            // The runtime allocates for itself now and then on the thread that works: only what is allocated again is the list's.
+            // The runtime occasionally allocates on this thread for its own purposes. Measure twice and take the lower value.
             var (first, second) = (Allocated(messages), Allocated(messages));
             for (var part = 0; part < first.Count; part++)
             {
@@ -71,7 +71,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
             }
         }
 
-        output.WriteLine($"at most {worst:F1} times");
+        output.WriteLine($"worst case: allocated {worst:F1} times the message size");
 
         List<long> Allocated(byte[][] messages)
         {

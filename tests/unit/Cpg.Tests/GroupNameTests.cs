@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.Cpg.Tests;
 
-/// <summary>The rule for names, and the part of it that other nodes' names are held to.</summary>
+/// <summary>Tests the validation of group names, and the weaker check for names received from other nodes.</summary>
 public sealed class GroupNameTests
 {
     [Theory]
@@ -30,7 +30,7 @@ public sealed class GroupNameTests
     [InlineData("\u202eabc", "format character")]
     [InlineData("a\u00a0b", "separator other than the space")]
     [InlineData("a\u2028b", "separator other than the space")]
-    [InlineData("\ue000", "private character")]
+    [InlineData("\ue000", "private-use character")]
     [InlineData("\u0378", "unassigned character")]
     [InlineData("\ufdd0", "unassigned character")]
     public void Names_that_could_deceive_or_spoil_a_terminal_are_refused_in_words(string name, string why)
@@ -38,14 +38,14 @@ public sealed class GroupNameTests
         var sentence = GroupName.Check(name);
 
         Assert.Contains(why, sentence, StringComparison.Ordinal);
-        Assert.DoesNotContain(sentence!, char.IsControl); // Contains saw that it is there
+        Assert.DoesNotContain(sentence!, char.IsControl); // not null: checked by Assert.Contains
     }
 
     [Fact]
     public void Half_of_a_surrogate_pair_is_refused()
     {
-        Assert.Contains("half of a surrogate pair (U+D800) at position 1", GroupName.Check("\ud800"), StringComparison.Ordinal);
-        Assert.Contains("half of a surrogate pair (U+DC00) at position 2", GroupName.Check("a\udc00b"), StringComparison.Ordinal);
+        Assert.Contains("an unpaired surrogate (U+D800) at position 1", GroupName.Check("\ud800"), StringComparison.Ordinal);
+        Assert.Contains("an unpaired surrogate (U+DC00) at position 2", GroupName.Check("a\udc00b"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -54,7 +54,7 @@ public sealed class GroupNameTests
         Assert.Null(GroupName.Check(new string('a', 255)));
         Assert.Contains("256 bytes", GroupName.Check(new string('a', 256)), StringComparison.Ordinal);
         Assert.Contains("258 bytes", GroupName.Check(new string('ß', 129)), StringComparison.Ordinal);
-        Assert.Contains("at most 255", GroupName.Check(new string('a', 1 << 20)), StringComparison.Ordinal);
+        Assert.Contains("The maximum is 255", GroupName.Check(new string('a', 1 << 20)), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -70,7 +70,7 @@ public sealed class GroupNameTests
     [Fact]
     public void A_character_that_another_runtime_may_know_is_accepted_from_other_nodes()
     {
-        // All members must take a join or drop it alike, whatever tables their runtimes have.
+        // All members must accept or drop a join identically, even if their runtimes have different Unicode tables.
         Assert.NotNull(GroupName.Check("\u0378"));
         Assert.True(GroupName.IsWellFormed("\u0378"u8));
     }

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.Cpg.Tests;
 
-/// <summary>What sessions ask for and what they get, in one view.</summary>
+/// <summary>Tests the group requests of client sessions and the resulting events within a single view.</summary>
 public sealed class GroupTests
 {
     [Fact]
@@ -87,7 +87,7 @@ public sealed class GroupTests
         foreach (var name in new[] { "c", "a", "b" }) channel.Nodes[0].Join(1, name);
         channel.Nodes[1].Join(5, "b");
         channel.Settle();
-        channel.Nodes[0].Leave(2); // "a": it said goodbye before it died
+        channel.Nodes[0].Leave(2); // the session leaves group "a" explicitly before it ends
         channel.Nodes[0].EndSession(1);
         channel.Settle();
 
@@ -155,7 +155,7 @@ public sealed class GroupTests
         var node = Formed(1).Nodes[0];
         var slot = node.Join(1, "a").Slot;
         node.Join(2, "a");
-        node.SubmitRaw(3, (byte)GroupReason.Leave, (byte)slot); // a leave that this node does not know of
+        node.SubmitRaw(3, (byte)GroupReason.Leave, (byte)slot); // inject a leave that bypasses the node's local state
         var sent = node.Send(slot, "late"u8);
         Drain(node);
 

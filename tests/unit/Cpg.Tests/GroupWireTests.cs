@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.Cpg.Tests;
 
-/// <summary>Bytes of the groups' service.</summary>
+/// <summary>Tests the wire format of the group service.</summary>
 public sealed class GroupWireTests
 {
     [Theory]

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace Membership.Cpg.Tests;
 
-/// <summary>Random histories of several nodes under all that EVS allows, judged by the invariant library (I33 to I40).</summary>
+/// <summary>Runs random multi-node histories with every behaviour that extended virtual synchrony allows, and checks the invariants I33 to I40.</summary>
 public sealed class ModelTests(ITestOutputHelper output)
 {
     private const int Runs = 300;
@@ -23,8 +23,8 @@ public sealed class ModelTests(ITestOutputHelper output)
         for (var seed = first; seed < first + Runs; seed++) total = total.Plus(Run(seed));
         output.WriteLine(total.ToString());
 
-        Assert.True(total.Deliveries > 50 * Runs && total.Changes > 100 * Runs, $"too little happened: {total}");
-        Assert.True(total.Synchronisations > Runs && total.Cut > Runs, $"too few views began with strangers: {total}");
+        Assert.True(total.Deliveries > 50 * Runs && total.Changes > 100 * Runs, $"the runs produced too few deliveries or group changes: {total}");
+        Assert.True(total.Synchronisations > Runs && total.Cut > Runs, $"the runs produced too few started or aborted join list exchanges: {total}");
     }
 
     [Theory]
@@ -60,7 +60,7 @@ public sealed class ModelTests(ITestOutputHelper output)
         var counters = channel.Nodes.Select(node => node.Core.Counters).ToList();
         foreach (var error in Enum.GetValues<GroupError>().Except([GroupError.StaleJoinList, GroupError.NotSynchronised]))
             Assert.True(counters.TrueForAll(one => one.Dropped(error) == 0), $"seed {seed}: {error}");
-        Assert.True(counters.TrueForAll(one => one.UnconfirmedMemberships == 0), $"seed {seed}: ghosts");
+        Assert.True(counters.TrueForAll(one => one.UnconfirmedMemberships == 0), $"seed {seed}: unconfirmed memberships were found");
         return new Tally(
             channel.History.GroupDeliveries, channel.History.GroupChanges, counters.Sum(one => one.Synchronisations), counters.Sum(one => one.SynchronisationsAborted),
             counters.Sum(one => one.Dropped(GroupError.NotSynchronised)), counters.Sum(one => one.Dropped(GroupError.StaleJoinList)));
@@ -93,7 +93,7 @@ public sealed class ModelTests(ITestOutputHelper output)
         var components = Enumerable.Range(0, channel.Nodes.Count).GroupBy(_ => random.Next(sides)).Select(side => side.ToArray()).ToList();
         if (random.Next(4) == 0)
         {
-            // Only some install their view before the next one forms.
+            // Only some members install their view before the next view forms.
             foreach (var component in components) channel.FormPartly(component, [.. component.Where(_ => random.Next(2) == 0)]);
             var again = random.Next(1, 4);
             components = [.. Enumerable.Range(0, channel.Nodes.Count).GroupBy(_ => random.Next(again)).Select(side => side.ToArray())];

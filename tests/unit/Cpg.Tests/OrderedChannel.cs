@@ -4,7 +4,7 @@ using Membership.Totem;
 
 namespace Membership.Cpg.Tests;
 
-/// <summary>A ring as EVS promises it and nothing more: one log of messages, of which each member has seen a prefix.</summary>
+/// <summary>A minimal model of a ring under extended virtual synchrony: one message log, of which each member has delivered a prefix.</summary>
 internal sealed class Ring(RingId id, IReadOnlyList<ViewMember> members)
 {
     public RingId Id { get; } = id;
@@ -14,8 +14,8 @@ internal sealed class Ring(RingId id, IReadOnlyList<ViewMember> members)
     public List<(Delivery Delivery, byte[] Payload)> Log { get; } = [];
 }
 
-/// <summary>Several group cores over a perfect ordered channel with view changes: splits, merges, restarts, views that only some members install.</summary>
-/// <remarks>Everything any node sees goes to the invariant library as well.</remarks>
+/// <summary>Runs several group state machines over an ideal totally ordered channel. It simulates partitions, merges, restarts and views that only some members install.</summary>
+/// <remarks>Every event on every node is also passed to the invariant checker.</remarks>
 internal sealed class OrderedChannel
 {
     private readonly Random _random;
@@ -35,20 +35,20 @@ internal sealed class OrderedChannel
 
     public List<ChannelNode> Nodes { get; } = [];
 
-    /// <summary>A fresh start of a node; it has no view yet.</summary>
+    /// <summary>Replaces a node with a new incarnation that has no view yet.</summary>
     public void Restart(int position)
     {
         History.Crashed(Nodes[position].Incarnation, 0);
         Nodes[position] = Boot(Nodes[position].Name.Node.Value);
     }
 
-    /// <summary>The nodes of each set form a view; who is named nowhere stays where it is, without hearing anything.</summary>
+    /// <summary>Forms one view for each set of nodes. A node that is in no set keeps its old view and is not notified.</summary>
     public void Form(params ReadOnlySpan<int[]> components)
     {
         foreach (var component in components) FormPartly(component, component);
     }
 
-    /// <summary>As <see cref="Form"/> for one view, which only some of its members install.</summary>
+    /// <summary>Forms one view like <see cref="Form"/>, but installs it on only some of its members.</summary>
     public void FormPartly(int[] component, int[] installing)
     {
         var nodes = component.Order().Select(position => Nodes[position]).ToList();
@@ -64,8 +64,8 @@ internal sealed class OrderedChannel
                 continue;
             }
 
-            // The regular view ends at one place for all that come along, no earlier than any of them delivered; behind it a part of the log may be lost,
-            // but for the messages of those who come along.
+            // The regular view ends at the same log position for all members of the transitional view, at or after the last message that any of them
+            // delivered. Later messages may be lost, unless a member of the transitional view sent them.
             var regularEnd = _random.Next(companions.Max(node => node.Delivered), old.Log.Count + 1);
             var cut = _random.Next(regularEnd, old.Log.Count + 1);
             ViewMember[] together = [.. companions.Select(node => node.Name)];
@@ -83,7 +83,7 @@ internal sealed class OrderedChannel
         }
     }
 
-    /// <summary>Orders and delivers until nothing is left.</summary>
+    /// <summary>Orders and delivers messages until none are pending.</summary>
     public void Settle()
     {
         var isQuiet = false;
@@ -137,20 +137,20 @@ internal sealed class ChannelNode : ICpgEffects
 
     public Ring? Ring { get; private set; }
 
-    /// <summary>How much of the ring's log it has seen.</summary>
+    /// <summary>The number of entries of the ring's log that this node has processed.</summary>
     public int Delivered { get; private set; }
 
     public int Queued => _queue.Count;
 
-    /// <summary>Views, changes and messages, in their order.</summary>
+    /// <summary>The views, group changes and messages that this node observed, in order.</summary>
     public List<string> Log { get; } = [];
 
     public List<GroupChange> Changes { get; } = [];
 
-    /// <summary>One of the latest memberships, or one that never was.</summary>
+    /// <summary>Returns the slot assigned the given number of joins ago, or an unused slot if there were not that many joins.</summary>
     public uint Slot(int back) => _lastSlot > back ? _lastSlot - (uint)back : uint.MaxValue;
 
-    /// <summary>One of three sessions at a time; who ends is followed by a new one.</summary>
+    /// <summary>Returns one of the node's three current sessions. A session that ends is replaced by a new one.</summary>
     public uint Session(int which) => _sessions[which];
 
     public JoinResult Join(uint session, string group)
@@ -183,10 +183,10 @@ internal sealed class ChannelNode : ICpgEffects
         return result;
     }
 
-    /// <summary>Puts bytes into the order as they are.</summary>
+    /// <summary>Submits raw bytes for ordering, without validation.</summary>
     public void SubmitRaw(params ReadOnlySpan<byte> message) => SubmitControl(message);
 
-    /// <summary>The token comes by: one message gets its place.</summary>
+    /// <summary>Simulates a token visit that orders one queued message. Returns false if the node has no ring or no queued message.</summary>
     public bool OrderNext()
     {
         if (Ring is not { } ring || !_queue.TryDequeue(out var next)) return false;
@@ -204,13 +204,13 @@ internal sealed class ChannelNode : ICpgEffects
     public void Deliver(int at)
     {
         Delivered = at + 1;
-        var (delivery, payload) = Ring!.Log[at]; // called for a node with a ring
+        var (delivery, payload) = Ring!.Log[at]; // not null: only called for a node that has a ring
         Core.OnMessage(delivery, payload, this);
     }
 
     public void InstallTransitional(Ring next, IReadOnlyList<ViewMember> together)
     {
-        var old = Ring!; // called for a node that comes from a ring
+        var old = Ring!; // not null: only called for a node that has an old ring
         Install(new View(new ViewId(next.Id, old.Id), together, _view, [], [.. old.Members.Except(together)]));
     }
 
@@ -229,7 +229,7 @@ internal sealed class ChannelNode : ICpgEffects
 
     public void SubmitControl(ReadOnlySpan<byte> payload)
     {
-        if (payload.Length > _messageBytes) throw new InvalidOperationException($"a control message of {payload.Length} bytes, which the ring does not take");
+        if (payload.Length > _messageBytes) throw new InvalidOperationException($"a control message of {payload.Length} bytes exceeds the ring's message size limit");
         _queue.Enqueue((payload.ToArray(), ++_counter, DeliveryLevel.Agreed));
     }
 

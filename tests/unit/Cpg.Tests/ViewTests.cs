@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.Cpg.Tests;
 
-/// <summary>Groups across views.</summary>
+/// <summary>Tests group membership across view changes.</summary>
 public sealed class ViewTests
 {
     [Fact]
@@ -66,7 +66,7 @@ public sealed class ViewTests
     public void Nothing_of_a_new_view_takes_effect_until_all_join_lists_are_in()
     {
         var channel = Strangers();
-        Order(channel.Nodes[0], channel.Nodes[0].Queued); // join list, then join and message
+        Order(channel.Nodes[0], channel.Nodes[0].Queued); // orders the join list, then the join and the message
         Deliver(channel);
 
         Assert.Equal("view (1 2)", channel.Nodes[0].Log[^1]);
@@ -86,7 +86,7 @@ public sealed class ViewTests
         Order(channel.Nodes[0], channel.Nodes[0].Queued);
         Deliver(channel);
 
-        channel.Form([0, 1]); // before node 2's list was ordered
+        channel.Form([0, 1]); // the view changes before node 2's join list is ordered
         Deliver(channel);
 
         Assert.Equal(["transitional (1 2)", "b: Join +(1.2) -() = (1.2)", "a: 1.1 says new", "view (1 2)"], channel.Nodes[0].Log[^4..]);
@@ -101,7 +101,7 @@ public sealed class ViewTests
     {
         var channel = Strangers();
         channel.Form([0, 1]);
-        Assert.Equal(1, channel.Nodes[1].Queued); // the list for the view before; that for this one is written when it is ordered
+        Assert.Equal(1, channel.Nodes[1].Queued); // the previous view's join list; the new list is submitted once that one is ordered
         channel.Nodes[1].OrderNext();
         Order(channel.Nodes[0], channel.Nodes[0].Queued);
         Deliver(channel);
@@ -135,9 +135,9 @@ public sealed class ViewTests
     {
         var channel = Strangers();
         var list = new byte[64];
-        var length = GroupWire.WriteJoinListHeader(list, 0, channel.Nodes[0].Ring!.Id); // the strangers have met in it
+        var length = GroupWire.WriteJoinListHeader(list, 0, channel.Nodes[0].Ring!.Id); // not null: the two nodes have merged into this ring
         list[1] = GroupWire.LastPart;
-        list = [.. list[..length], 1, (byte)'a', 2, 1, 9, 0, 1, 10, 0]; // slot 1 is that of session 9, and once more that of session 10
+        list = [.. list[..length], 1, (byte)'a', 2, 1, 9, 0, 1, 10, 0]; // assigns slot 1 twice: to session 9 and to session 10
         foreach (var node in channel.Nodes) node.Core.OnMessage(Place(channel, 1), list, node);
         Order(channel.Nodes[0], 1);
         Deliver(channel);
@@ -203,7 +203,7 @@ public sealed class ViewTests
     [Fact]
     public void However_often_views_change_before_anything_is_ordered_one_join_list_waits()
     {
-        var channel = new OrderedChannel(2, messageBytes: CpgOptions.MessageBytesMin);   // small parts: the list has several
+        var channel = new OrderedChannel(2, messageBytes: CpgOptions.MessageBytesMin);   // a small message limit splits the join list into several parts
         channel.Form([0], [1]);
         foreach (var node in channel.Nodes)
         {
@@ -226,7 +226,7 @@ public sealed class ViewTests
         Assert.All(channel.Nodes, node => Assert.Equal(2, node.Core.MembersOf("07 of a name that makes the list long enough for some parts").Count));
     }
 
-    /// <summary>Two nodes, each with a member of "a", in a view in which nothing is ordered yet; node 1 has a join to "b" and a message behind its list.</summary>
+    /// <summary>Creates two newly merged nodes, each with a member of group "a", before anything is ordered. Node 1 has queued a join to "b" and a message after its join list.</summary>
     private static OrderedChannel Strangers()
     {
         var channel = new OrderedChannel(2);
@@ -253,7 +253,7 @@ public sealed class ViewTests
     }
 
     private static Delivery Place(OrderedChannel channel, int sender) =>
-        new(channel.Nodes[0].Ring!.Id, new Seq(1), 0, channel.Nodes[sender].Name.Node, channel.Nodes[sender].Name.Incarnation, 0, DeliveryLevel.Agreed, 2); // formed above
+        new(channel.Nodes[0].Ring!.Id, new Seq(1), 0, channel.Nodes[sender].Name.Node, channel.Nodes[sender].Name.Incarnation, 0, DeliveryLevel.Agreed, 2); // not null: the caller has formed the ring
 
     private static void Order(ChannelNode node, int count)
     {

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Membership.Invariants.Tests;
 
-/// <summary>For each invariant of groups one small history that keeps it and one that breaks it; nothing else may fire.</summary>
+/// <summary>Tests each group invariant with one small valid history and one that violates it. No other invariant may be reported.</summary>
 public class GroupRuleTests
 {
     private static readonly RingId A = Script.Ring(4);
@@ -152,7 +152,7 @@ public class GroupRuleTests
         script.Message(0, 0, size);
     }
 
-    /// <summary>Two nodes in ring A with one session each and one group. Both began there, so they learn of each other by what they see.</summary>
+    /// <summary>Builds a history of two nodes in ring A, with one session each and one group. Ring A is the first view of both, so they know each other's members only from the events that they observe.</summary>
     private sealed class GroupScript
     {
         private readonly Dictionary<int, List<GroupMember>> _members = new() { [0] = [], [1] = [] };

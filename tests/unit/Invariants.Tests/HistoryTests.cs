@@ -5,7 +5,7 @@ using static Membership.Invariants.Tests.Script;
 
 namespace Membership.Invariants.Tests;
 
-/// <summary>Rules at their edges, and the reading of event streams.</summary>
+/// <summary>Tests edge cases of the invariant checks, and the parsing of JSON event streams.</summary>
 public class HistoryTests
 {
     private static readonly RingId A = Ring(4);
@@ -128,7 +128,7 @@ public class HistoryTests
     [InlineData("t:1.2b.00000001/2.2a.9f3c51d0")]
     public void View_ids_are_read_as_they_are_written(string text) => Assert.Equal(text, JsonHistory.ParseViewId(text).ToString());
 
-    /// <summary>q passes over a message of p, then delivers one of s; neither comes along to the next ring.</summary>
+    /// <summary>Builds a history in which q skips a message from p and then delivers one from s. Neither sender is in q's transitional view.</summary>
     private static IReadOnlyList<Violation> GapThenOutsider(ushort recoveredWith)
     {
         var script = new Script();

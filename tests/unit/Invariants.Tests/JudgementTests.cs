@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.Invariants.Tests;
 
-/// <summary>Whether a build is called slower than an older one; see bench/README.md.</summary>
+/// <summary>Tests how the benchmark comparison decides that a build is slower than a baseline build. See bench/README.md.</summary>
 public class JudgementTests
 {
     private static readonly Measure Rate = new("locks/s", IsMoreBetter: true, Least: 1);

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Membership.Invariants.Tests;
 
-/// <summary>For I29 to I32 a small history that keeps the rule and one that breaks it.</summary>
+/// <summary>Tests the quorum invariants I29 to I32 with small valid and invalid histories.</summary>
 public sealed class QuorumRuleTests
 {
     private readonly HistoryChecker _checker = new();

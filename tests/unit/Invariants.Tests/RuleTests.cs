@@ -4,7 +4,7 @@ using static Membership.Invariants.Tests.Script;
 
 namespace Membership.Invariants.Tests;
 
-/// <summary>For each invariant one small history that keeps it and one that breaks it; nothing else may fire.</summary>
+/// <summary>Tests each ring invariant with one small valid history and one that violates it. No unrelated invariant may be reported.</summary>
 public class RuleTests
 {
     private static readonly RingId A = Ring(4);
@@ -12,7 +12,7 @@ public class RuleTests
     private static readonly RingId B2 = Ring(9, 2);
     private static readonly RingId C = Ring(12);
 
-    /// <param name="Implied">Rules that the bad history breaks as well, because they follow from each other.</param>
+    /// <param name="Implied">Other invariants that the invalid history necessarily violates too.</param>
     private sealed record Rule(string Id, Action<Script> Good, Action<Script> Bad, params string[] Implied);
 
     private static readonly Rule[] Rules =
@@ -168,7 +168,7 @@ public class RuleTests
 
     private static void Along(Script script, bool cameAlong)
     {
-        // q reaches ring C by a ring of its own, so it does not come along with p, who never was there.
+        // q reaches ring C through a ring of its own that p was never in, so q must not be in p's transitional view.
         var (p, q) = Pair(script);
         script.Move(q, A, B2, [q], [q]);
         script.Move(q, B2, C, [q], [p, q]);
@@ -259,7 +259,7 @@ public class RuleTests
 
     private static void TransitionalGap(Script script, bool senderComes)
     {
-        // p sends 1 and q sends 2; r has seen both, q alone goes on without 1.
+        // p sends message 1 and q sends message 2. r delivers both, but q moves to the next ring without message 1.
         var (p, q, r) = (script.Node(1), script.Node(2), script.Node(3));
         script.Form(A, p, q, r);
         script.Send(p);
@@ -285,7 +285,7 @@ public class RuleTests
 
     private static void Causal(Script script, bool senderComes)
     {
-        // s sends 1, which p delivers; p answers in ring C, where q reads the answer without having seen 1.
+        // s sends message 1, which p delivers. p replies in ring C, where q delivers the reply without having delivered message 1.
         var (p, q, s) = (script.Node(1), script.Node(2), script.Node(3));
         script.Form(A, p, q, s);
         script.Send(s);
@@ -313,7 +313,7 @@ public class RuleTests
 
     private static void Together(Script script, bool both)
     {
-        // A message of a node that is gone: whoever goes on together has it or has it not, together.
+        // The sender has crashed. The members of one transitional view must either all deliver its message or all skip it.
         var (p, q, s) = (script.Node(1), script.Node(2), script.Node(3));
         script.Form(A, p, q, s);
         script.Send(s);
@@ -354,7 +354,7 @@ public class RuleTests
 
     private static void Obligation(Script script, bool kept)
     {
-        // p finishes the recovery with q and delivers what the lost s had sent; q's recovery fails and it goes on alone.
+        // p completes the recovery with q and delivers the message from the crashed node s. The recovery fails on q, which continues alone.
         var (p, q, s) = (script.Node(1), script.Node(2), script.Node(3));
         script.Form(A, p, q, s);
         script.Send(s);

@@ -3,7 +3,7 @@ using Membership.Totem;
 
 namespace Membership.Invariants.Tests;
 
-/// <summary>Writes a history by hand: one call, one event. Time rises by a millisecond with each.</summary>
+/// <summary>Builds a history for the checker event by event. Each event advances the clock by one millisecond.</summary>
 internal sealed class Script
 {
     private readonly List<ViewMember> _names = [];
@@ -14,7 +14,7 @@ internal sealed class Script
 
     public long Now { get; private set; }
 
-    /// <summary>Starts a node; boot tells its starts apart.</summary>
+    /// <summary>Starts an incarnation of a node and returns its index. The incarnation id distinguishes restarts of the same node.</summary>
     public int Node(ushort id, ulong boot = 1, bool hasDisk = true)
     {
         var name = new ViewMember(new NodeId(id), boot);
@@ -28,7 +28,7 @@ internal sealed class Script
 
     public ViewMember[] Names(params int[] nodes) => [.. nodes.Select(node => _names[node])];
 
-    /// <summary>Each of <paramref name="members"/> installs a regular view of all of them.</summary>
+    /// <summary>Installs a regular view of all <paramref name="members"/> on each of them.</summary>
     public void Form(RingId ring, params int[] members)
     {
         foreach (var member in members) Regular(member, ring, members);
@@ -39,14 +39,14 @@ internal sealed class Script
     public void Transitional(int node, RingId next, RingId old, params int[] members) =>
         Checker.Installed(node, Tick(), new ViewId(next, old), Names(members));
 
-    /// <summary>A node goes through the transitional view into the next ring.</summary>
+    /// <summary>Moves a node to the next ring by installing the transitional view and then the regular view.</summary>
     public void Move(int node, RingId old, RingId next, int[] along, int[] members)
     {
         Transitional(node, next, old, along);
         Regular(node, next, members);
     }
 
-    /// <summary>The node accepts a message and returns its counter.</summary>
+    /// <summary>Records that the node accepted a message for sending, and returns the message's counter.</summary>
     public ulong Send(int node, DeliveryLevel level = DeliveryLevel.Agreed)
     {
         var counter = _counters[node] = _counters.GetValueOrDefault(node) + 1;
@@ -65,10 +65,10 @@ internal sealed class Script
 
     public void Crash(int node) => Checker.Crashed(node, Tick());
 
-    /// <summary>The history ends without a claim of rest.</summary>
+    /// <summary>Ends the history without claiming that the cluster is quiescent, so that only safety is checked.</summary>
     public void Cut() => Checker.Finish(new HistoryEnding());
 
-    /// <summary>The history ends at rest.</summary>
+    /// <summary>Ends the history with a quiescent cluster, so that liveness is checked too.</summary>
     public void Rest(long? calmSince = null, params int[][] cliques) =>
         Checker.Finish(new HistoryEnding { IsQuiesced = true, CalmSince = calmSince, Cliques = cliques.Length > 0 ? cliques : null });
 

@@ -2,7 +2,7 @@ using Membership.Tests;
 
 namespace Membership.Links.Tests;
 
-/// <summary>The packet path does not allocate, with the real ciphers.</summary>
+/// <summary>Tests that sending and receiving packets with the production ciphers allocates no memory.</summary>
 public sealed class AllocationTests
 {
     private static readonly LinkId A = new(0);
@@ -59,14 +59,14 @@ public sealed class AllocationTests
         for (var i = 0; i < count; i++)
         {
             var original = originals[random.Next(originals.Length)];
-            if (original[1] == 0) continue; // an untouched handshake may be answered
+            if (original[1] == 0) continue; // skip handshakes, because an unmodified one may trigger a reply
             original.CopyTo(bytes, 0);
             if (i % 2 == 0) bytes[random.Next(original.Length)] ^= 1;
             links.OnDatagram(cluster.Now, A, new NodeId(2), bytes.AsSpan(0, original.Length), Deaf.Instance);
         }
     }
 
-    /// <summary>Carries datagrams straight from one link layer into another.</summary>
+    /// <summary>Passes datagrams directly from one link layer to another.</summary>
     private sealed class Wire(LinkLayer receiver, NodeId sender) : Deaf
     {
         public Instant Now { get; set; }

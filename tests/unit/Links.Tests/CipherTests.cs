@@ -3,7 +3,7 @@ using Membership.Tests;
 
 namespace Membership.Links.Tests;
 
-/// <summary>Known answers, refusals and the life of keys, for each way of sealing.</summary>
+/// <summary>Tests each cipher implementation with known-answer vectors, tampered input and key disposal.</summary>
 public sealed class CipherTests
 {
     public enum Way
@@ -101,7 +101,7 @@ public sealed class CipherTests
     [Fact]
     public void Disposing_zeroes_the_key()
     {
-        var cipher = new LibCryptoCipher(LibCrypto.Instance!, TestCluster.Key(7), SealAlgorithm.AesGcm); // present on every machine that runs these tests
+        var cipher = new LibCryptoCipher(LibCrypto.Instance!, TestCluster.Key(7), SealAlgorithm.AesGcm); // not null: libcrypto is installed on every test host
         cipher.Dispose();
         Assert.Equal(-1, cipher.KeyMemory.IndexOfAnyExcept((byte)0));
     }
@@ -130,7 +130,7 @@ public sealed class CipherTests
         var opened = new byte[45];
         cipher.Seal(nonce, associated, SendTests.Bytes(45), sealedBytes);
         Assert.True(cipher.TryOpen(nonce, associated, sealedBytes, opened));
-        Assert.Equal(0, FlipEach(cipher, nonce, nonce, associated, sealedBytes, opened));   // the first refusal of a process prepares the others
+        Assert.Equal(0, FlipEach(cipher, nonce, nonce, associated, sealedBytes, opened));   // warm-up: the first failed decryption in a process does one-time initialization
 
         var accepted = 0;
         var allocated = Allocations.Of(() => accepted += FlipEach(cipher, nonce, nonce, associated, sealedBytes, opened)

@@ -1,6 +1,6 @@
 namespace Membership.Links.Tests;
 
-/// <summary>Who hears whom, and how soon its end is known.</summary>
+/// <summary>Tests failure detection: which peers a node considers reachable, and how quickly it detects a failure.</summary>
 public sealed class EvidenceTests
 {
     private static readonly NodeId One = new(1), Two = new(2), Three = new(3);
@@ -32,7 +32,7 @@ public sealed class EvidenceTests
             Assert.True(cluster.RunUntil(() => Survivors(cluster).All(node => Last(node, gone) == (PeerState.Dead, PeerReason.ProcessGone)), TimeSpan.FromSeconds(1)));
 
             var took = cluster.Now - cluster.FirstHints[gone];
-            Assert.True(took <= TimeSpan.FromMilliseconds(130), $"{took} after the first hint");
+            Assert.True(took <= TimeSpan.FromMilliseconds(130), $"detection took {took} after the first hint");
         }
     }
 
@@ -43,7 +43,7 @@ public sealed class EvidenceTests
         for (var i = 0; i < 10_000; i++) Send(cluster[2], One);
         cluster.Run(TimeSpan.FromSeconds(1));
         var boot = cluster[2].Links.Incarnation;
-        cluster[2].Links = new LinkLayer(TestCluster.Options() with { Nodes = cluster.Table, Self = Two }, boot, cluster.Ciphers, new Random(7));   // its counters are old
+        cluster[2].Links = new LinkLayer(TestCluster.Options() with { Nodes = cluster.Table, Self = Two }, boot, cluster.Ciphers, new Random(7));   // same incarnation, but with rolled-back packet counters
         cluster.Start(cluster[2]);
         cluster.Run(TimeSpan.FromSeconds(2));
 
@@ -60,7 +60,7 @@ public sealed class EvidenceTests
             if (packet.From == Two && packet.Link.Index == 1 && packet.Bytes[1] == 1) late = packet;
             return packet.From == One || packet.Link.Index == 1;
         };
-        cluster.Run(TimeSpan.FromSeconds(1));   // node 2 hears nothing, and says so
+        cluster.Run(TimeSpan.FromSeconds(1));   // node 2 receives nothing and reports that in its heartbeats
         cluster.Drops = static _ => false;
         cluster.Run(TimeSpan.FromMilliseconds(500));
         cluster[1].Changes.Clear();
@@ -96,7 +96,7 @@ public sealed class EvidenceTests
             cluster.Run(TimeSpan.FromMilliseconds(1));
         }
 
-        // 50 probes and answers; ten suspicions to three peers, who probe and are answered; heartbeats.
+        // The budget: 50 probes with replies, ten suspicions sent to three peers that each probe and get a reply, and the heartbeats.
         Assert.InRange(cluster.Carried - before, 100, (2 * 50) + (10 * 3 * 3) + (5 * 20));
         Assert.All(cluster.Nodes, node => Assert.DoesNotContain(node.Changes, change => change.State == PeerState.Dead));
     }
@@ -129,8 +129,8 @@ public sealed class EvidenceTests
         Assert.True(cluster.RunUntil(() => Survivors(cluster).Where(node => node.Id != Two).All(node => Last(node, Two) == (PeerState.Dead, PeerReason.Silent)), TimeSpan.FromSeconds(5)));
 
         var verdicts = cluster.Nodes.Where(node => node.Id != Two).Select(node => node.Changes.Last(change => change.Peer == Two).At - cut).ToArray();
-        Assert.True(verdicts.Max() <= TimeSpan.FromMilliseconds(linkDownMs + 20), $"latest {verdicts.Max()}");
-        Assert.True(verdicts.Min() >= TimeSpan.FromMilliseconds(linkDownMs * 3 / 4), $"earliest {verdicts.Min()}");
+        Assert.True(verdicts.Max() <= TimeSpan.FromMilliseconds(linkDownMs + 20), $"latest detection after {verdicts.Max()}");
+        Assert.True(verdicts.Min() >= TimeSpan.FromMilliseconds(linkDownMs * 3 / 4), $"earliest detection after {verdicts.Min()}");
     }
 
     [Fact]
@@ -171,7 +171,7 @@ public sealed class EvidenceTests
         cluster[1].Links.SetNeighbours(cluster.Now, NodeSet.Of(1).With(5), cluster[1]);
         cluster[4].Links.SetNeighbours(cluster.Now, NodeSet.Of(2).With(4), cluster[4]);
         cluster.Run(TimeSpan.FromSeconds(4));
-        cluster.Drops = packet => (packet.From, packet.To) == (One, new NodeId(4)) || (packet.From, packet.To) == (new NodeId(4), One); // only this far pair
+        cluster.Drops = packet => (packet.From, packet.To) == (One, new NodeId(4)) || (packet.From, packet.To) == (new NodeId(4), One); // disconnect only these two nodes, which are not ring neighbours
         cluster.Run(TimeSpan.FromMilliseconds(200));
         var suspected = cluster.Now;
 
@@ -183,7 +183,7 @@ public sealed class EvidenceTests
 
     [Theory]
     [InlineData(600)]
-    [InlineData(18_000)]   // heartbeat's deadtime 30: until then both machines of a pair may serve
+    [InlineData(18_000)]   // corresponds to deadtime 30 in Linux-HA Heartbeat; both nodes of a pair may be active until they reconnect
     public void A_healed_cut_is_seen_within_300_ms(int linkDownMs)
     {
         using var cluster = Ring(3, linkDownMs);
@@ -226,13 +226,13 @@ public sealed class EvidenceTests
     public void A_boot_that_comes_back_after_another_one_is_a_second_machine_and_keeps_its_windows()
     {
         using var cluster = new TestCluster(2) { Recording = [] }.Settle();
-        var (first, recorded) = (cluster[2].Links, cluster.Recording!.FindLast(packet => packet.From == Two && packet.Bytes[1] == 1)!); // it was settled with them
+        var (first, recorded) = (cluster[2].Links, cluster.Recording!.FindLast(packet => packet.From == Two && packet.Bytes[1] == 1)!); // not null: recorded while the cluster settled
         cluster.Restart(cluster[2]);
         cluster.Run(TimeSpan.FromSeconds(1));
         var second = cluster[2].Links;
         cluster[1].Changes.Clear();
 
-        foreach (var turn in new[] { first, second, first }) // as a switch does that has both behind one address
+        foreach (var turn in new[] { first, second, first }) // simulates a switch that alternates between two hosts with the same address
         {
             cluster[2].Links = turn;
             cluster.Run(TimeSpan.FromSeconds(2));
@@ -303,7 +303,7 @@ public sealed class EvidenceTests
         cluster.Run(TimeSpan.FromSeconds(10));
 
         Assert.InRange(cluster[1].Peer(2).Links[0].Rtt?.TotalMicroseconds ?? 0, 190, 220);
-        Assert.InRange(cluster.Recording.Count, 2 * 60, 2 * 70); // heartbeats alone
+        Assert.InRange(cluster.Recording.Count, 2 * 60, 2 * 70); // only heartbeats were sent
     }
 
     [Theory]
@@ -322,7 +322,7 @@ public sealed class EvidenceTests
         cluster.Run(TimeSpan.FromSeconds(60));
 
         var rate = (cluster.Carried - before) / 60.0 / nodes;
-        Assert.True(rate <= packetsPerSecond, $"{rate:F1} packets a second and node");
+        Assert.True(rate <= packetsPerSecond, $"{rate:F1} packets per second per node");
     }
 
     [Fact]
@@ -337,7 +337,7 @@ public sealed class EvidenceTests
             cluster.Run(TimeSpan.FromMilliseconds(10));
         }
 
-        Assert.InRange(cluster.Recording.Count - 2000, 2 * 10, 2 * 25); // one in link_down instead of four
+        Assert.InRange(cluster.Recording.Count - 2000, 2 * 10, 2 * 25); // one heartbeat per link_down interval instead of four
     }
 
     [Theory]
@@ -412,6 +412,6 @@ public sealed class EvidenceTests
         };
         send();
         cluster.Drops = drops;
-        return captured ?? throw new InvalidOperationException("nothing was sent");
+        return captured ?? throw new InvalidOperationException("no packet was sent");
     }
 }

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Membership.Links.Tests;
 
-/// <summary>How a boot becomes known, whatever gets lost, and the bytes that all versions must agree on.</summary>
+/// <summary>Tests the handshake that introduces a peer's incarnation, including packet loss and the byte layout that all versions must share.</summary>
 public sealed class HandshakeTests
 {
     [Theory]
@@ -161,7 +161,7 @@ public sealed class HandshakeTests
         return body[0] == (byte)HandshakeKind.Hello;
     }
 
-    /// <summary>Written from docs/protocol/wire.md with the framework's primitives alone.</summary>
+    /// <summary>Decrypts a datagram with an independent implementation of docs/protocol/wire.md that uses only .NET cryptography classes.</summary>
     private static byte[] Open(byte[] datagram, string purpose, byte[] salt, byte sender, byte[] nonceHead)
     {
         byte[] info = [.. Encoding.ASCII.GetBytes(purpose), 0, .. Encoding.ASCII.GetBytes("test"), 0, sender, 0, 0, 1];

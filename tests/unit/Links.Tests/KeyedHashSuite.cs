@@ -5,12 +5,12 @@ using System.Security.Cryptography;
 
 namespace Membership.Links.Tests;
 
-/// <summary>NOT FOR PRODUCTION: a cheap cipher for simulations, an order faster to set up than AES-GCM.</summary>
-/// <remarks>A keyed 64-bit mixing hash over everything makes the tag, a keyed stream hides the text. Every wrong key and every flipped bit
-/// is refused (up to the chance of a hash collision), which is all a simulation needs; it resists no attacker.</remarks>
+/// <summary>NOT FOR PRODUCTION: a cheap cipher for simulations, an order of magnitude faster to set up than AES-GCM.</summary>
+/// <remarks>The tag is a keyed 64-bit hash of all inputs, and a keyed stream masks the plaintext. Barring a hash collision, every wrong key and
+/// every flipped bit is rejected. That is enough for a simulation, but it offers no protection against an attacker.</remarks>
 public sealed class KeyedHashSuite : ICipherSuite
 {
-    /// <summary>A cipher for one 32-byte key.</summary>
+    /// <summary>Creates a cipher for a 32-byte key.</summary>
     public ICipher Create(ReadOnlySpan<byte> key) => new KeyedHashCipher(key);
 
     private sealed class KeyedHashCipher : ICipher
@@ -20,7 +20,7 @@ public sealed class KeyedHashSuite : ICipherSuite
 
         public KeyedHashCipher(ReadOnlySpan<byte> key)
         {
-            if (key.Length != 32) throw new ArgumentException($"a key has 32 bytes, not {key.Length}", nameof(key));
+            if (key.Length != 32) throw new ArgumentException($"a key must be 32 bytes long, not {key.Length}", nameof(key));
             for (var i = 0; i < 4; i++) _key[i] = BinaryPrimitives.ReadUInt64LittleEndian(key[(8 * i)..]);
         }
 

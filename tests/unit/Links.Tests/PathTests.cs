@@ -1,6 +1,6 @@
 namespace Membership.Links.Tests;
 
-/// <summary>How large a datagram each path carries.</summary>
+/// <summary>Tests path MTU discovery.</summary>
 public sealed class PathTests
 {
     private static readonly NodeId Two = new(2);

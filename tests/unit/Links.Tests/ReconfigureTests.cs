@@ -1,6 +1,6 @@
 namespace Membership.Links.Tests;
 
-/// <summary>Other nodes, times and digests while the links run, and peers that have not got them yet or never will.</summary>
+/// <summary>Tests changes to the node list, timeouts and configuration digest of running links, including peers that apply a change late or never.</summary>
 public sealed class ReconfigureTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
@@ -148,7 +148,7 @@ public sealed class ReconfigureTests
         return cluster;
     }
 
-    /// <summary>Each of the three sends one frame to the other two.</summary>
+    /// <summary>Sends one frame from each of the nodes 2 to 4 to the other two, and checks that all frames arrive.</summary>
     private static void Exchange(TestCluster cluster)
     {
         foreach (var node in cluster.Nodes.Skip(1))

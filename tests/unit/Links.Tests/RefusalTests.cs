@@ -1,6 +1,6 @@
 namespace Membership.Links.Tests;
 
-/// <summary>One test per reason to drop, and what a recording or a forgery can do: nothing.</summary>
+/// <summary>Tests each reason for dropping a datagram, and that replayed or forged datagrams have no effect.</summary>
 public sealed class RefusalTests
 {
     private static readonly NodeId One = new(1), Two = new(2);
@@ -87,7 +87,7 @@ public sealed class RefusalTests
     public void A_token_for_an_earlier_boot_of_this_node_is_void()
     {
         using var cluster = new TestCluster(2).Settle();
-        cluster.Drops = packet => packet.To == Two; // node 2 does not learn of node 1's new boot
+        cluster.Drops = packet => packet.To == Two; // node 2 does not learn of node 1's new incarnation
         cluster.Restart(cluster[1]);
         cluster.Drops = _ => false;
         var token = Token(cluster);
@@ -99,15 +99,15 @@ public sealed class RefusalTests
     }
 
     [Theory]
-    [InlineData(0)]   // no such kind
+    [InlineData(0)]   // undefined kind
     [InlineData(200)]
-    [InlineData(6)]   // a suspicion of one byte
-    [InlineData(7)]   // a leave with something behind it
+    [InlineData(6)]   // a suspicion with a one-byte body
+    [InlineData(7)]   // a leave with trailing bytes
     [InlineData(9)]   // a token without a target
-    [InlineData(10)]  // a piece without a head
+    [InlineData(10)]  // a fragment without a header
     [InlineData(12)]  // a heartbeat without a target
-    [InlineData(15)]  // a suspicion of nobody knows whom
-    [InlineData(16)]  // no such kind yet
+    [InlineData(15)]  // a suspicion without a valid node id
+    [InlineData(16)]  // the first unassigned kind
     public void An_authentic_body_that_makes_no_sense_is_malformed(byte kind)
     {
         using var cluster = new TestCluster(2).Settle();
@@ -141,10 +141,10 @@ public sealed class RefusalTests
     [Theory]
     [InlineData("")]               // no list at all
     [InlineData("01010002")]       // node 1 and one byte too many
-    [InlineData("02010002000900")] // one node more than announced
-    [InlineData("0301000200")]     // one less
-    [InlineData("0202000100")]     // not in order
-    [InlineData("0201000100")]     // twice
+    [InlineData("02010002000900")] // one node more than the count
+    [InlineData("0301000200")]     // one node fewer than the count
+    [InlineData("0202000100")]     // not sorted
+    [InlineData("0201000100")]     // duplicate node
     [InlineData("0200000100")]     // node 0
     public void A_list_of_nodes_that_makes_no_sense_is_refused(string list) =>
         Assert.False(NodeList.TryRead(Convert.FromHexString(list), new NodeTable([One, Two]), out _));
@@ -180,15 +180,15 @@ public sealed class RefusalTests
     }
 
     [Theory]
-    [InlineData(0, 0, 100, 10)]      // no pieces
-    [InlineData(0, 65, 650, 10)]     // too many
+    [InlineData(0, 0, 100, 10)]      // fragment count of zero
+    [InlineData(0, 65, 650, 10)]     // too many fragments
     [InlineData(3, 3, 30, 10)]       // index beyond the count
-    [InlineData(0, 2, 10, 10)]       // one would do
-    [InlineData(0, 2, 70000, 35000)] // longer than any frame
-    [InlineData(0, 1, 20, 9)]        // one is not enough: the rest would be what an earlier frame left
-    [InlineData(0, 1, 10, 0)]        // pieces of nothing
-    [InlineData(0, 2, -1, 65535)]    // 2^32-1
-    [InlineData(0, 2, 18, 10)]       // the piece is longer than the head says (9 of 10 bytes)
+    [InlineData(0, 2, 10, 10)]       // the frame would fit into one fragment
+    [InlineData(0, 2, 70000, 35000)] // exceeds the maximum frame size
+    [InlineData(0, 1, 20, 9)]        // too few fragments: the rest would be stale bytes of an earlier frame
+    [InlineData(0, 1, 10, 0)]        // fragment size of zero
+    [InlineData(0, 2, -1, 65535)]    // frame size of 2^32-1
+    [InlineData(0, 2, 18, 10)]       // the fragment has 9 bytes, but its header declares 10
     public void A_piece_that_fits_no_frame_is_a_bad_fragment(byte index, byte count, int frameBytes, int pieceBytes)
     {
         using var cluster = new TestCluster(2).Settle();
@@ -347,7 +347,7 @@ public sealed class RefusalTests
         using var cluster = new TestCluster(2).Settle();
         var token = Token(cluster);
         var forged = (byte[])token.Clone();
-        forged[15] = 0x80; // counter 2^63 and more
+        forged[15] = 0x80; // raises the counter to at least 2^63
 
         cluster.Inject(cluster[1], A, Two, forged);
         cluster.Inject(cluster[1], A, Two, token);
@@ -383,7 +383,7 @@ public sealed class RefusalTests
         cluster.Settle();
         cluster[2].Links.Send(cluster.Now, cluster.Table.All, SendTests.Bytes(3000), cluster[2]);
         cluster[2].Links.Flush(cluster[2]);
-        cluster.Run(TimeSpan.FromMilliseconds(5)); // a mutation that changes nothing is then a replay
+        cluster.Run(TimeSpan.FromMilliseconds(5)); // deliver the originals, so that an unchanged copy counts as a replay
         var originals = cluster.Recording.Where(packet => packet.To == One).Select(packet => packet.Bytes).ToArray();
         var random = new Random(20);
         var victim = cluster[1];
@@ -460,7 +460,7 @@ public sealed class RefusalTests
         }
     }
 
-    /// <summary>A token of node 2 for node 1 that never left.</summary>
+    /// <summary>Captures a token datagram from node 2 to node 1 without delivering it.</summary>
     private static byte[] Token(TestCluster cluster)
     {
         byte[]? token = null;
@@ -473,7 +473,7 @@ public sealed class RefusalTests
         cluster[2].Links.SendTo(cluster.Now, One, SendTests.Bytes(64), cluster[2]);
         cluster[2].Links.Flush(cluster[2]);
         cluster.Drops = drops;
-        return token ?? throw new InvalidOperationException("node 2 has no way to node 1");
+        return token ?? throw new InvalidOperationException("node 2 sent no datagram to node 1");
     }
 
     private static byte[] With(byte[] bytes, int at, byte value)
@@ -483,7 +483,7 @@ public sealed class RefusalTests
         return changed;
     }
 
-    /// <summary>Seals whatever a member that has the key could send.</summary>
+    /// <summary>Encrypts arbitrary datagram bodies, as a member that holds the cluster key could.</summary>
     private sealed class Forger
     {
         private readonly NodeId _sender;

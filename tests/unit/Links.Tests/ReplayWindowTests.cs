@@ -1,6 +1,6 @@
 namespace Membership.Links.Tests;
 
-/// <summary>The window against a plain set, over jumps, reorderings and the ends of the number range.</summary>
+/// <summary>Compares the replay window with a plain set, for counter jumps, reordering and both ends of the counter range.</summary>
 public sealed class ReplayWindowTests
 {
     [Theory]

@@ -1,6 +1,6 @@
 namespace Membership.Links.Tests;
 
-/// <summary>Frames out and in: batches, pieces, policies, keys.</summary>
+/// <summary>Tests sending and receiving frames: batching, fragmentation, link policies and key rotation.</summary>
 public sealed class SendTests
 {
     private static readonly NodeId Two = new(2), Three = new(3);
@@ -222,7 +222,7 @@ public sealed class SendTests
             cluster.Run(TimeSpan.FromMilliseconds(1));
         }
 
-        Assert.True(cluster[2].Received.Count >= 80, $"{cluster[2].Received.Count} of 100"); // either link alone would bring about half of them
+        Assert.True(cluster[2].Received.Count >= 80, $"{cluster[2].Received.Count} of 100"); // a single link would deliver only about half of the frames
     }
 
     [Fact]

@@ -1,6 +1,6 @@
 namespace Membership.Links.Tests;
 
-/// <summary>The small structures alone: pieces, batches, loss.</summary>
+/// <summary>Tests fragment reassembly and the packet loss meter in isolation.</summary>
 public sealed class StructureTests
 {
     [Fact]

@@ -5,16 +5,16 @@ namespace Membership.Links.Tests;
 /// <summary>A datagram on the test network.</summary>
 public sealed record Packet(NodeId From, NodeId To, LinkId Link, byte[] Bytes);
 
-/// <summary>One node of a <see cref="TestCluster"/>: its links and everything they reported.</summary>
+/// <summary>One node of a <see cref="TestCluster"/>: its link layer and a record of all events that the layer reported.</summary>
 internal sealed class TestNode(TestCluster cluster, NodeId id) : ILinkEffects, ITimedNode
 {
     public NodeId Id { get; } = id;
 
-    /// <summary>What the sets of its links mean; the cluster's until it is given another one.</summary>
+    /// <summary>The node table that this node's node sets refer to. It is the cluster's table until the node is configured with another.</summary>
     public NodeTable Table { get; set; } = cluster.Table;
 
-    /// <summary>Set by the cluster at each (re)start.</summary>
-    public LinkLayer Links { get; set; } = null!; // the cluster starts every node before a test sees it
+    /// <summary>The node's link layer. The cluster replaces it on each restart.</summary>
+    public LinkLayer Links { get; set; } = null!; // set by the cluster before any test reads it
 
     public bool IsRunning { get; set; }
 
@@ -41,7 +41,7 @@ internal sealed class TestNode(TestCluster cluster, NodeId id) : ILinkEffects, I
     public void OnTick()
     {
         Links.OnTick(Now, this);
-        Assert.True(NextDeadline > Now, $"node {Id} is due again at once");
+        Assert.True(NextDeadline > Now, $"the next deadline of node {Id} is not in the future after a tick");
     }
 
     public void Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
@@ -65,7 +65,7 @@ internal sealed class TestNode(TestCluster cluster, NodeId id) : ILinkEffects, I
     public PeerStatus Peer(int node) => Links.GetStatus(cluster.Now).Single(peer => peer.Node == new NodeId((ushort)node));
 }
 
-/// <summary>Two to sixteen link layers on virtual time and a network that a test can cut, narrow, delay, record and lose packets on.</summary>
+/// <summary>Runs 2 to 16 link layers on virtual time. A test can partition the network, limit its MTU, and delay, record or drop packets.</summary>
 internal sealed class TestCluster : VirtualTime<TestNode, Action>, IDisposable
 {
     private static readonly TimeSpan Delay = TimeSpan.FromTicks(1000);
@@ -86,21 +86,21 @@ internal sealed class TestCluster : VirtualTime<TestNode, Action>, IDisposable
 
     public NodeTable Table { get; }
 
-    /// <summary>What nodes that are made from now on seal with.</summary>
+    /// <summary>The cipher suite for nodes that are created or restarted after this property is set.</summary>
     public ICipherSuite Ciphers { get; set; }
 
-    /// <summary>True drops the packet.</summary>
+    /// <summary>A packet filter that returns true for each packet to drop.</summary>
     public Func<Packet, bool> Drops { get; set; } = _ => false;
 
-    /// <summary>Every packet that was put on the network, when set.</summary>
+    /// <summary>If not null, collects every packet that is sent, including dropped ones.</summary>
     public List<Packet>? Recording { get; set; }
 
-    /// <summary>Share of packets lost at random.</summary>
+    /// <summary>The fraction of packets that are lost at random, from 0 to 1.</summary>
     public double Loss { get; set; }
 
     public long Carried { get; private set; }
 
-    /// <summary>When the first port unreachable came back from each dead node.</summary>
+    /// <summary>The time of the first "port unreachable" hint for each killed node.</summary>
     public Dictionary<NodeId, Instant> FirstHints { get; } = [];
 
     public TestNode this[int node] => Nodes[node - 1];
@@ -129,7 +129,7 @@ internal sealed class TestCluster : VirtualTime<TestNode, Action>, IDisposable
         node.Links.Flush(node);
     }
 
-    /// <summary>Starts and runs until everybody reaches everybody and every path is measured.</summary>
+    /// <summary>Starts all nodes and runs until they all reach each other and have discovered every path MTU.</summary>
     public TestCluster Settle()
     {
         Start();
@@ -138,20 +138,20 @@ internal sealed class TestCluster : VirtualTime<TestNode, Action>, IDisposable
         return this;
     }
 
-    /// <summary>The process is gone: its port answers unreachable from now on.</summary>
+    /// <summary>Kills a node's process. Packets sent to the node now cause "port unreachable" hints.</summary>
     public static void Kill(TestNode node) => node.IsRunning = false;
 
-    /// <summary>A new boot of the node, with other settings when given.</summary>
+    /// <summary>Restarts a node as a new incarnation, optionally with changed options.</summary>
     public void Restart(TestNode node, Func<LinkOptions, LinkOptions>? change = null)
     {
         Create(node, change is null ? _options : change(_options));
         Start(node);
     }
 
-    /// <summary>Replaces a node that did not start yet by one with other settings.</summary>
+    /// <summary>Recreates a node that has not started yet with changed options.</summary>
     public void Configure(TestNode node, Func<LinkOptions, LinkOptions> change) => Create(node, change(_options));
 
-    /// <summary>Gives a running node other settings.</summary>
+    /// <summary>Applies changed options to a running node.</summary>
     public void Reconfigure(TestNode node, Func<LinkOptions, LinkOptions> change)
     {
         var options = change(_options with { Self = node.Id });
@@ -160,7 +160,7 @@ internal sealed class TestCluster : VirtualTime<TestNode, Action>, IDisposable
         node.Links.Flush(node);
     }
 
-    /// <summary>Stops a node for a while; what arrives meanwhile is lost, its ticks are late.</summary>
+    /// <summary>Suspends a node for the given time. Packets that arrive meanwhile are lost, and its timers fire late.</summary>
     public void Freeze(TestNode node, TimeSpan time)
     {
         node.IsFrozen = true;
@@ -168,7 +168,7 @@ internal sealed class TestCluster : VirtualTime<TestNode, Action>, IDisposable
         node.IsFrozen = false;
     }
 
-    /// <summary>Hands a packet to its receiver now, as if it came from <see cref="Packet.From"/>.</summary>
+    /// <summary>Delivers a packet to its receiver immediately, with <see cref="Packet.From"/> as the source.</summary>
     public void Inject(Packet packet) => Inject(this[packet.To.Value], packet.Link, packet.From, packet.Bytes);
 
     public void Inject(TestNode node, LinkId link, NodeId? source, ReadOnlySpan<byte> bytes)

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.Node.Tests;
 
-/// <summary>Groups on whole nodes: through the ring, its views and its queue.</summary>
+/// <summary>Tests groups on the complete protocol stack, including the ring, view changes and the send queue.</summary>
 public sealed class GroupTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
@@ -125,7 +125,7 @@ public sealed class GroupTests
         return cluster;
     }
 
-    /// <summary>The first nodes and the others do not reach each other.</summary>
+    /// <summary>Partitions the cluster into the given number of lowest nodes and the remaining nodes.</summary>
     private static void Split(TestCluster cluster, int first)
     {
         for (var left = 0; left < first; left++)

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.Node.Tests;
 
-/// <summary>Locks on whole nodes.</summary>
+/// <summary>Tests locks on the complete protocol stack.</summary>
 public sealed class LockTests
 {
     [Fact]

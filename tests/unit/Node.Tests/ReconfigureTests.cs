@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Membership.Node.Tests;
 
-/// <summary>Whole nodes whose tables change while they run, at different times or at some never.</summary>
+/// <summary>Tests changes to the node list on complete running nodes, which apply the change at different times or never.</summary>
 public sealed class ReconfigureTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
@@ -121,7 +121,7 @@ public sealed class ReconfigureTests
 
     private static NodeTable TableOf(params ushort[] ids) => new(ids.Select(id => new NodeId(id)));
 
-    /// <summary>Four machines; each has a table of its own.</summary>
+    /// <summary>A cluster of four nodes, each with its own node table.</summary>
     private sealed class Machines : IdealCluster<Machine>
     {
         private static readonly TimeSpan Half = TimeSpan.FromMicroseconds(500);
@@ -140,7 +140,7 @@ public sealed class ReconfigureTests
             foreach (var number in numbers) this[number].Views.Clear();
         }
 
-        /// <summary>Each of these nodes sends a message every half a millisecond, at least once.</summary>
+        /// <summary>Sends one message from each of the given nodes every 0.5 ms for the given time, and at least once.</summary>
         public void Load(TimeSpan time, params int[] numbers)
         {
             var end = Now + time;
@@ -193,6 +193,6 @@ public sealed class ReconfigureTests
 
         public override void Neighbours(NodeSet neighbours) => Assert.True(Table.All.Contains(neighbours));
 
-        public override void DiscardReceived() => Assert.Fail("nobody sleeps here");
+        public override void DiscardReceived() => Assert.Fail("unexpected discard of received packets: no node stalls in these tests");
     }
 }

@@ -91,7 +91,7 @@ public sealed class StackTests
             var healAt = cluster.Now;
             Assert.True(cluster.RunUntil(() => cluster.Nodes.All(node => node.Core.View!.Members.Count == 5), Second * 10));
             var together = cluster.Now - healAt;
-            Assert.True(apart <= Second && together <= Second * 1.5, $"node {cut + 1}: apart after {apart.TotalSeconds:F3} s, together after {together.TotalSeconds:F3} s");
+            Assert.True(apart <= Second && together <= Second * 1.5, $"node {cut + 1}: partitioned after {apart.TotalSeconds:F3} s, merged after {together.TotalSeconds:F3} s");
         }
     }
 

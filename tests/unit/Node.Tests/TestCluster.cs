@@ -6,7 +6,7 @@ using Membership.Totem;
 
 namespace Membership.Node.Tests;
 
-/// <summary>Whole nodes that seal with real AES-GCM and write down what they report.</summary>
+/// <summary>A cluster of complete nodes that encrypt with real AES-GCM and record their events.</summary>
 internal sealed class TestCluster : IdealCluster<TestHost>
 {
     public TestCluster(int nodes, TimeSpan? linkDown = null) : base(nodes)
@@ -31,7 +31,7 @@ internal sealed class TestHost : IdealHost, INodeObserver
 
     public List<string> Log { get; } = [];
 
-    /// <summary>Group changes and messages, in their order.</summary>
+    /// <summary>The group changes and group messages that this node reported, in order.</summary>
     public List<string> GroupLog { get; } = [];
 
     public long GroupMessages { get; private set; }

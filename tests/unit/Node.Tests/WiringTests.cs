@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Membership.Node.Tests;
 
-/// <summary>What waits between the layers.</summary>
+/// <summary>Tests the queues between the protocol layers of a node.</summary>
 public sealed class WiringTests : IDisposable
 {
     private LinkLayer? _links;
@@ -47,13 +47,13 @@ public sealed class WiringTests : IDisposable
         var afterOne = wiring.WaitingControl;
         for (ulong sequence = 2; sequence <= 1000; sequence++) Install(sequence);
 
-        Assert.InRange(afterOne, 1, 3);   // the rules that it knows, a report about quorum, a list of groups
+        Assert.InRange(afterOne, 1, 3);   // the supported protocol version, a quorum report and a group join list
         Assert.Equal(afterOne, wiring.WaitingControl);
     }
 
     public void Dispose() => _links?.Dispose();
 
-    /// <summary>The layers of the first of two nodes; the token never comes.</summary>
+    /// <summary>Creates the protocol layers of the first node of a two-node cluster. The node never receives the token.</summary>
     private (ViewMember[] Members, TotemNode Totem, Wiring Wiring) Wire(TestCluster cluster)
     {
         var (self, other) = (cluster.Table[0], cluster.Table[1]);

@@ -2,16 +2,16 @@ using System.Text;
 
 namespace Membership.Scenarios.Tests;
 
-/// <summary>A scenario file: comment lines, then blocks of commands, <c>----</c> and the output they must give.</summary>
+/// <summary>A parsed scenario file: leading comment lines, then blocks that consist of commands, a <c>----</c> line and the expected output.</summary>
 public sealed record Scenario(string Head, IReadOnlyList<ScenarioBlock> Blocks)
 {
     private const string Divider = "----";
 
-    /// <summary>Reads a file. Blocks are divided by blank lines.</summary>
-    /// <exception cref="FormatException">The first line does not say what the scenario shows.</exception>
+    /// <summary>Parses the text of a scenario file. Blank lines separate the blocks.</summary>
+    /// <exception cref="FormatException">The first line is not a comment that describes the scenario.</exception>
     public static Scenario Parse(string text)
     {
-        if (!text.StartsWith("# ", StringComparison.Ordinal)) throw new FormatException("the first line says what the scenario shows: '# ...'");
+        if (!text.StartsWith("# ", StringComparison.Ordinal)) throw new FormatException("the first line must be a comment that describes the scenario: '# ...'");
         var lines = text.Split('\n');
         var head = lines.TakeWhile(line => line.StartsWith('#')).ToList();
         var blocks = new List<ScenarioBlock>();
@@ -30,7 +30,7 @@ public sealed record Scenario(string Head, IReadOnlyList<ScenarioBlock> Blocks)
         return new Scenario(string.Join('\n', head), blocks);
     }
 
-    /// <summary>The file with the outputs that were really given.</summary>
+    /// <summary>Returns the text of the scenario file with the expected outputs replaced by the actual ones.</summary>
     public string Rewrite(IReadOnlyList<IReadOnlyList<string>> outputs)
     {
         var text = new StringBuilder(Head).Append('\n');
@@ -43,5 +43,5 @@ public sealed record Scenario(string Head, IReadOnlyList<ScenarioBlock> Blocks)
     }
 }
 
-/// <summary>Commands, and what they must print.</summary>
+/// <summary>One block of a scenario: its commands and their expected output.</summary>
 public sealed record ScenarioBlock(IReadOnlyList<string> Commands, IReadOnlyList<string> Expected);

@@ -8,17 +8,17 @@ using Membership.Virtual;
 
 namespace Membership.Scenarios.Tests;
 
-/// <summary>Does the commands of a scenario to a simulated cluster and writes down what its nodes report.</summary>
+/// <summary>Runs the commands of a scenario against a simulated cluster and records the events that its nodes report.</summary>
 /// <remarks>
-/// Commands (nodes by number, durations with unit): <c>cluster</c>, <c>start</c>, <c>submit</c>, <c>step until=</c>, <c>advance</c>, <c>settle</c>, <c>cut</c>, <c>heal</c>,
-/// <c>drop</c>, <c>keep</c>, <c>replay</c>, <c>crash</c>, <c>restart</c>, <c>pause</c>, <c>leave</c>, <c>summary</c>. docs/testing.md has their arguments.
+/// Nodes are given by id, and durations need a unit. The commands are <c>cluster</c>, <c>start</c>, <c>submit</c>, <c>step until=</c>, <c>advance</c>, <c>settle</c>, <c>cut</c>, <c>heal</c>,
+/// <c>drop</c>, <c>keep</c>, <c>replay</c>, <c>crash</c>, <c>restart</c>, <c>pause</c>, <c>leave</c>, <c>summary</c>. docs/testing.md describes their arguments.
 /// </remarks>
 public sealed partial class ScenarioRunner
 {
     private const int DeliveriesShown = 8;
     private static readonly TimeSpan SettleMax = TimeSpan.FromSeconds(120);
 
-    /// <summary>Longer than the pace of the farthest heartbeat (2 s): what the nodes do not say by then they will not say.</summary>
+    /// <summary>The time without events after which the cluster counts as settled. It exceeds the longest heartbeat interval (2 s, between non-neighbours).</summary>
     private static readonly TimeSpan Quiet = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan StepMax = TimeSpan.FromSeconds(20);
 
@@ -33,15 +33,15 @@ public sealed partial class ScenarioRunner
     private (int Node, DatagramKind Kind)? _awaitedSend;
     private bool _sendSeen;
 
-    /// <summary>Drops (or keeps a copy of) datagrams of a kind.</summary>
+    /// <summary>A filter that drops matching datagrams, or keeps copies of them for replay.</summary>
     private sealed record Rule(DatagramKind? Kind, int? From, int? To, bool Keeps)
     {
         public int Left { get; set; } = int.MaxValue;
     }
 
-    private World World => _world ?? throw new FormatException("the first command is 'cluster'");
+    private World World => _world ?? throw new FormatException("the first command must be 'cluster'");
 
-    /// <summary>Runs one block and returns its output, equal lines of several nodes joined.</summary>
+    /// <summary>Runs one block and returns its output. Identical lines from several nodes are merged into one.</summary>
     public IReadOnlyList<string> Run(ScenarioBlock block)
     {
         _lines.Clear();
@@ -66,7 +66,7 @@ public sealed partial class ScenarioRunner
         return Joined();
     }
 
-    /// <summary>What the whole history breaks, once no more block follows.</summary>
+    /// <summary>Checks the complete history and returns its invariant violations. Call after the last block.</summary>
     public IReadOnlyList<Violation> Finish()
     {
         World.History.Finish(new HistoryEnding());
@@ -95,7 +95,7 @@ public sealed partial class ScenarioRunner
             case "leave": foreach (var host in HostsOf(plain)) host.Leave(); break;
             case "pause": Host(plain[0]).Pause(Nanoseconds(plain[1])); break;
             case "summary": Summarise(); break;
-            default: throw new FormatException($"there is no command '{words[0]}'");
+            default: throw new FormatException($"unknown command '{words[0]}'");
         }
     }
 
@@ -111,7 +111,7 @@ public sealed partial class ScenarioRunner
         };
         _shown = [.. (named.GetValueOrDefault("show") ?? "views,messages,gather").Split(',')];
         _world = new World(_options, ulong.Parse(named.GetValueOrDefault("seed") ?? "1", CultureInfo.InvariantCulture), new KeyedHashCipherSuite());
-        foreach (var host in _world.Hosts) host.KnowsRules = 0;   // scenarios are about the ring: more messages of quorum beside it would only move the token
+        foreach (var host in _world.Hosts) host.KnowsRules = 0;   // scenarios test the ring; protocol version messages would only add token traffic
         _world.Network.Options = new NetworkOptions { Hop = (long)Span(named, "hop", 1).TotalNanoseconds, Unreachable = 1 };
         _world.Network.Drops = OnSent;
         _world.FactReported = OnFact;
@@ -197,7 +197,7 @@ public sealed partial class ScenarioRunner
         _awaitedSend = null;
     }
 
-    /// <summary>Runs until every running node is operational, nothing is queued and nothing was reported for a while.</summary>
+    /// <summary>Runs until every running node is operational with an empty send queue, and no event has been reported for the quiet period.</summary>
     private void Settle()
     {
         var quiet = (long)Quiet.TotalNanoseconds;
@@ -257,7 +257,7 @@ public sealed partial class ScenarioRunner
         _rules.Add(rule);
     }
 
-    /// <summary>What each node has: view, deliveries since the block began.</summary>
+    /// <summary>Outputs each node's state, its view and the number of messages that it delivered in this block.</summary>
     private void Summarise()
     {
         foreach (var host in World.Hosts)
@@ -274,7 +274,7 @@ public sealed partial class ScenarioRunner
         if (_shown.Contains(topic)) _lines.Add((host.Position, Incarnation().Replace(text, "$1")));
     }
 
-    /// <summary>The n-th time a text appears at several nodes it is one line, where it appeared first.</summary>
+    /// <summary>Merges identical output lines. The n-th occurrences of a text on all nodes become one line, placed where the earliest of them appeared.</summary>
     private List<string> Joined()
     {
         var places = new Dictionary<(string Text, int Time), (int Place, List<int> Nodes)>();

@@ -2,7 +2,7 @@ using Xunit;
 
 namespace Membership.Totem.Tests;
 
-/// <summary>Since when all members have certainly been in the ring: what leases count from.</summary>
+/// <summary>Tests ring confirmation: the latest time at which all members are known to have been in the ring. Leases count from that time.</summary>
 public sealed class ConfirmationTests
 {
     private static readonly TimeSpan Hold = TimeSpan.FromMilliseconds(200);
@@ -18,7 +18,7 @@ public sealed class ConfirmationTests
 
         Assert.True(ring.RunUntil(() => ring[1].Confirmed != before, TimeSpan.FromSeconds(1)));
 
-        Assert.True(ring.Now - ring[1].Confirmed!.Value.Since >= hop * 3, $"confirmed since {ring[1].Confirmed!.Value.Since}, now it is {ring.Now}");
+        Assert.True(ring.Now - ring[1].Confirmed!.Value.Since >= hop * 3, $"confirmed as of {ring[1].Confirmed!.Value.Since}, current time {ring.Now}");
         Assert.Equal(ring[1].Core.View!.Id.Ring, ring[1].Confirmed!.Value.Ring);
     }
 

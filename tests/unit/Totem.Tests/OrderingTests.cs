@@ -67,7 +67,7 @@ public sealed class OrderingTests
         Assert.Single(ring.Nodes.Select(node => node.Texts).Distinct());
     }
 
-    /// <summary>The question for an idle token may reach its holder just before the token does.</summary>
+    /// <summary>Covers the race in which a request for the idle token reaches the next holder just before the token does.</summary>
     [Fact]
     public void A_message_waits_for_a_few_rotations_at_most_whenever_it_comes()
     {
@@ -81,7 +81,7 @@ public sealed class OrderingTests
             ring[2].Submit("waits");
             while (!ring[2].Messages.Skip(before).Any(static message => message.Text == "waits")) ring.Run(hop / 4);
 
-            Assert.True(ring.Now - since < hop * 12, $"{ring.Now - since} for a message {after} after another node's");
+            Assert.True(ring.Now - since < hop * 12, $"a message submitted {after} after another node's message took {ring.Now - since}");
             ring.Run(Second);
         }
     }

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.Totem.Tests;
 
-/// <summary>Other nodes, votes and times while the ring runs (deviation D20).</summary>
+/// <summary>Tests changes to the node list, votes and timeouts of a running ring (deviation D20).</summary>
 public sealed class ReconfigureTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
@@ -131,7 +131,7 @@ public sealed class ReconfigureTests
         Assert.Throws<InvariantBrokenException>(() => ring.Reconfigure(2, options => options with { Nodes = Nodes(1, 2, 3) }));
     }
 
-    /// <summary>Whom one member keeps out, all do, whatever position it has in their tables.</summary>
+    /// <summary>A node that one member holds out for flapping is held out by all members, even if its position differs between their node tables.</summary>
     [Fact]
     public void Who_is_held_out_is_so_for_members_with_another_table()
     {
@@ -155,7 +155,7 @@ public sealed class ReconfigureTests
         };
         ring.Run(Second * 0.9);
 
-        Assert.Contains(0b1000ul, heldOut); // node 5 by the table of node 4
+        Assert.Contains(0b1000ul, heldOut); // the bit of node 5 in node 4's table
         Assert.All(heldOut, bits => Assert.True(bits is 0 or 0b1000, $"{bits:b}"));
     }
 
@@ -183,7 +183,7 @@ public sealed class ReconfigureTests
         while (ring.Now < end);
     }
 
-    /// <summary>Nodes 2 to 4 of a ring whose tables lack node 1, which does not run yet.</summary>
+    /// <summary>Forms a ring of the nodes 2 to 4, whose tables do not include node 1. Node 1 is not started.</summary>
     private static TestRing Three()
     {
         var ring = new TestRing(4, options => options with { Nodes = options.Self.Value == 1 ? New : Old });
@@ -196,7 +196,7 @@ public sealed class ReconfigureTests
 
     private static IEnumerable<TestNode> Members(TestRing ring) => ring.Nodes.Skip(1);
 
-    /// <summary>Nodes 2, 4, 6, 8, 10 and some of those between, which never run.</summary>
+    /// <summary>Returns a node table with the nodes 2, 4, 6, 8 and 10, and a random subset of the odd-numbered nodes, which never run.</summary>
     private static NodeTable Even(Random random) =>
         new(Enumerable.Range(1, 10).Where(id => id % 2 == 0 || random.Next(2) == 0).Select(id => new NodeId((ushort)id)));
 

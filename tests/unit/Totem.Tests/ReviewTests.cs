@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.Totem.Tests;
 
-/// <summary>Interleavings and hostile packets that once broke the ring.</summary>
+/// <summary>Regression tests for interleavings and malicious packets that broke the ring.</summary>
 public sealed class ReviewTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);

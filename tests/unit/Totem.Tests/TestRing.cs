@@ -3,7 +3,7 @@ using Membership.Testing;
 
 namespace Membership.Totem.Tests;
 
-/// <summary>A few rings nodes on virtual time over ideal links; tests cut pairs, drop packets and step time.</summary>
+/// <summary>Runs a few Totem nodes on virtual time over ideal links. A test can disconnect node pairs, drop packets and advance the clock.</summary>
 internal sealed class TestRing : VirtualTime<TestNode, Action>
 {
     private readonly HashSet<(int, int)> _cuts = [];
@@ -22,7 +22,7 @@ internal sealed class TestRing : VirtualTime<TestNode, Action>
 
     public TimeSpan Hop { get; set; } = TimeSpan.FromMicroseconds(100);
 
-    /// <summary>True drops the packet.</summary>
+    /// <summary>A packet filter that takes the sender id, the receiver id and the packet, and returns true to drop the packet.</summary>
     public Func<int, int, byte[], bool> Drop { get; set; } = (_, _, _) => false;
 
     public TestNode this[int node] => Nodes[node - 1];
@@ -36,7 +36,7 @@ internal sealed class TestRing : VirtualTime<TestNode, Action>
         }
     }
 
-    /// <summary>Starts one node; it and all that run hear each other.</summary>
+    /// <summary>Starts one node and connects it to all running nodes.</summary>
     public void Start(int node)
     {
         this[node].IsUp = true;
@@ -44,7 +44,7 @@ internal sealed class TestRing : VirtualTime<TestNode, Action>
         Meet(this[node]);
     }
 
-    /// <summary>Gives a node other settings as soon as it may; it and the nodes that are new to it hear each other.</summary>
+    /// <summary>Applies changed options to a node as soon as its ring is stable, and connects it to any newly configured nodes.</summary>
     public void Reconfigure(int node, Func<TotemOptions, TotemOptions> change)
     {
         if (!this[node].Core.IsSettled)
@@ -78,7 +78,7 @@ internal sealed class TestRing : VirtualTime<TestNode, Action>
         });
     }
 
-    /// <summary>Cuts a pair both ways and tells both links.</summary>
+    /// <summary>Disconnects two nodes in both directions and notifies each that its peer is dead.</summary>
     public void Cut(int left, int right)
     {
         _cuts.Add((left - 1, right - 1));
@@ -130,7 +130,7 @@ internal sealed class TestRing : VirtualTime<TestNode, Action>
     });
 }
 
-/// <summary>One node of a <see cref="TestRing"/> and everything it did.</summary>
+/// <summary>One node of a <see cref="TestRing"/>, with a record of its views, deliveries and log events.</summary>
 internal sealed class TestNode : ITotemEffects, ITimedNode
 {
     private readonly TestRing _ring;
@@ -164,7 +164,7 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
 
     public List<TotemLogEvent> Facts { get; } = [];
 
-    /// <summary>What it last said about all members having been in a ring.</summary>
+    /// <summary>The node's latest ring confirmation: the ring, and the time at which all its members are known to have been in it.</summary>
     public (RingId Ring, Instant Since)? Confirmed { get; private set; }
 
     public bool HasLeft { get; private set; }
@@ -193,7 +193,7 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
         Core.Reconfigure(_ring.Now, _options, this);
     }
 
-    /// <summary>Links greet only whom both sides have in their tables.</summary>
+    /// <summary>Reports a peer as reachable, but only if both nodes have each other in their node tables, as the link layer requires.</summary>
     public void Gain(int other)
     {
         if (!Knows(other) || !_ring.Nodes[other].Knows(Position)) return;

@@ -2,7 +2,7 @@ using Xunit;
 
 namespace Membership.Totem.Tests;
 
-/// <summary>How soon the token moves behind safe messages, by who waits for them. Times are counted in hops of the network.</summary>
+/// <summary>Tests how a message's latency hint affects when the token moves on after a safe message. Times are measured in network hops.</summary>
 public sealed class WhoWaitsTests
 {
     private const int Nodes = 3;
@@ -12,7 +12,7 @@ public sealed class WhoWaitsTests
     private readonly TestRing _ring = new(Nodes) { Hop = Hop };
     private int _tokens;
 
-    /// <summary>Node 1 has just delivered a safe message that only it waits for.</summary>
+    /// <summary>Sets up a ring in which node 1 has just delivered a safe message that only node 1 was waiting for.</summary>
     public WhoWaitsTests()
     {
         _ring.StartAll();
@@ -99,7 +99,7 @@ public sealed class WhoWaitsTests
         var hops = 0;
         for (; !nodes.All(node => node.Messages.Exists(message => message.Text == text)); hops++)
         {
-            Assert.True(hops < 1000, $"'{text}' is not delivered");
+            Assert.True(hops < 1000, $"'{text}' was not delivered within 1000 hops");
             _ring.Run(Hop);
         }
 
