@@ -65,7 +65,7 @@ internal sealed record MembershipSystem(string Timing, Group Group = Group.None)
               {{Resources(bed)}}
 
             """);
-        machine.Write("/dead", "on off\n");   // The fake fence device only reports the power state. It ignores "on" and "off".
+        machine.Write("/dead", "on off\n");   // The fake fence device only reports the power state. Its "on" and "off" actions fail.
         machine.Write("/cluster.key", $"1 active {Convert.ToBase64String(SHA256.HashData("bench"u8))}\n");
     }
 

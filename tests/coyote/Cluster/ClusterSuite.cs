@@ -5,7 +5,7 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster;
 
-/// <summary>One thing that is searched for: where its iterations begin, what may happen in them and what is promised meanwhile and at the end.</summary>
+/// <summary>A cluster scenario for the schedule explorer: its initial state, the faults and actions that may occur, and the safety and liveness properties to check.</summary>
 public sealed class ClusterSuite
 {
     private readonly Action<Play> _script;
@@ -17,22 +17,22 @@ public sealed class ClusterSuite
         (Name, Safety, Liveness, _template, _script) = (name, safety, liveness, template, script);
     }
 
-    /// <summary>Lower case, words joined by hyphens.</summary>
+    /// <summary>The suite's name, in lower case with hyphens between words.</summary>
     public string Name { get; }
 
-    /// <summary>What must hold after every step. All suites check the rules of tests/support/Invariants; here is what this one is after.</summary>
+    /// <summary>The safety property that this suite targets, which must hold after every step. Every suite also checks all invariants of tests/support/Invariants.</summary>
     public string Safety { get; }
 
-    /// <summary>What must become true once faults have ended.</summary>
+    /// <summary>The liveness property, which must eventually hold once the faults have ended.</summary>
     public string Liveness { get; }
 
-    /// <summary>As the runner knows it.</summary>
-    public Suite AsSuite => new() { Name = Name, Promise = $"{Safety}. In the end: {Liveness}.", Explore = exploration => Run(exploration) };
+    /// <summary>This suite in the form that the runner executes.</summary>
+    public Suite AsSuite => new() { Name = Name, Promise = $"{Safety}. Eventually: {Liveness}.", Explore = exploration => Run(exploration) };
 
-    /// <summary>Where the iterations of this thread begin.</summary>
+    /// <summary>The initial state that the current thread copies for each iteration.</summary>
     internal Snapshot<Start> Beginning => _beginnings.GetValue(Thread.CurrentThread, _ => _template.Build());
 
-    /// <param name="distort">Makes the world tell something that did not happen: for tests of the alarm.</param>
+    /// <param name="distort">Falsifies what the simulation reports, so that tests can verify that the checks detect a violation.</param>
     internal Play Run(IExploration exploration, Action<World>? distort = null)
     {
         var play = new Play(exploration, Beginning.Copy());

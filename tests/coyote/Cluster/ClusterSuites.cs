@@ -3,7 +3,7 @@ using Membership.Explorer;
 
 namespace Membership.Exploration.Cluster;
 
-/// <summary>All suites over whole nodes.</summary>
+/// <summary>Lists all suites that explore clusters of complete nodes.</summary>
 public sealed class ClusterSuites : ISuites
 {
     /// <inheritdoc/>

@@ -2,21 +2,21 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster;
 
-/// <summary>What programs write into under their locks: it refuses a lower token than it has seen. Judges what comes of that.</summary>
+/// <summary>A store that clients write to while they hold a lock. It rejects a fencing token lower than the highest it has seen, and checks that the right writes are rejected.</summary>
 internal sealed class Ledger
 {
     private readonly Dictionary<string, (ulong Token, LockUser Writer)> _last = [];
 
-    /// <summary>Writes that came when the time of their writer was over, and that were refused.</summary>
+    /// <summary>The number of writes that were rejected because the writer's lease had expired and its fencing token was stale.</summary>
     public int Refused { get; private set; }
 
-    /// <summary>I45 as its user sees it: whoever has the lock may write, and nobody may who had it before.</summary>
+    /// <summary>Performs a write and checks I45 from the client's side: the current holder's write must be accepted, and a former holder's write must be rejected once another client has written.</summary>
     public void Write(LockUser writer, string name, ulong token)
     {
         var (highest, last) = _last.GetValueOrDefault(name);
         var (isTaken, mayAct) = (token >= highest, writer.Holds(name) is not null);
-        if (mayAct && !isTaken) throw new PromiseBrokenException("I45", $"a program of node {writer.Host.Id} has {name}, and its token {token:x} is refused after {highest:x}");
-        if (!mayAct && isTaken && last is not null && last != writer) throw new PromiseBrokenException("I45", $"a program of node {writer.Host.Id} had {name}, and its token {token:x} is taken although one of node {last.Host.Id} has had it since");
+        if (mayAct && !isTaken) throw new PromiseBrokenException("I45", $"a client on node {writer.Host.Id} holds {name}, but its fencing token {token:x} was rejected because the store has seen {highest:x}");
+        if (!mayAct && isTaken && last is not null && last != writer) throw new PromiseBrokenException("I45", $"a client on node {writer.Host.Id} no longer holds {name}, but its fencing token {token:x} was accepted although a client on node {last.Host.Id} has held the lock since");
         if (isTaken) _last[name] = (token, writer);
         else Refused++;
     }

@@ -5,24 +5,24 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster;
 
-/// <summary>A program that wants the locks that its suite tells it to want, and acts on them for as long as it was told, by its machine's clock.</summary>
+/// <summary>A simulated lock client. It requests the locks that its suite names, and uses them for as long as its lease is valid by its own host's clock.</summary>
 /// <remarks>
-/// It does what the SDK does: one session, whose time it asks for again and again; what has run out once is lost, and then it begins anew. What it and its daemon say to each other comes in its order. It writes into a
-/// <see cref="Ledger"/> under each lock, and looks at its clock only afterwards: a program may be frozen between the two.
+/// The client behaves like the SDK: it has one session and keeps renewing that session's lease. Once the lease has expired, its locks are lost and it opens a new session. Messages between client and daemon stay in order.
+/// It writes to a <see cref="Ledger"/> under each lock and checks its clock only afterwards, because a real client may be frozen between the check and the write.
 /// </remarks>
 internal sealed class LockUser : ILockProgram
 {
     private const long CallDelay = 200_000;
 
-    /// <summary>An eighth of a lease.</summary>
+    /// <summary>The interval of the client's main loop in nanoseconds: one eighth of a lease.</summary>
     private const long TurnEvery = 110_000_000;
 
     private readonly World _world;
     private readonly List<Wish> _wishes = [];
     private readonly Queue<(int Generation, Action<MembershipNode> Word)> _said = new();
     private readonly Queue<Action> _told = new();
-    private uint _session;          // 0: there is none
-    private int _generation = -1;   // of the daemon that it speaks with
+    private uint _session;          // 0 if there is no session.
+    private int _generation = -1;   // The incarnation of the daemon that the client is connected to.
     private ulong _lastRequest;
     private Instant _validUntil;
     private long _frozenUntil;
@@ -35,19 +35,19 @@ internal sealed class LockUser : ILockProgram
         Turn();
     }
 
-    /// <summary>Its machine, with whose daemon it speaks.</summary>
+    /// <summary>The host that the client runs on and whose daemon it connects to.</summary>
     public Host Host { get; }
 
-    /// <summary>What it writes into under its locks.</summary>
+    /// <summary>The store that the client writes to while it holds a lock.</summary>
     public Ledger Ledger { get; }
 
     /// <inheritdoc/>
     public int Grants { get; private set; }
 
-    /// <summary>Questions that were refused, because waiting would have been waiting for itself.</summary>
+    /// <summary>The number of lock requests that were rejected because they would have deadlocked.</summary>
     public int Refusals { get; private set; }
 
-    /// <summary>It does nothing, and hears nothing.</summary>
+    /// <summary>Whether the client is frozen, so that it neither acts nor receives messages.</summary>
     public bool IsFrozen => _world.Now < _frozenUntil;
 
     /// <inheritdoc/>
@@ -56,25 +56,25 @@ internal sealed class LockUser : ILockProgram
     /// <inheritdoc/>
     public bool Is(Host daemon, uint session, int generation) => Host == daemon && _session == session && _generation == generation;
 
-    /// <summary>It wants to be alone with a name, besides those that it has already, until <see cref="GiveBack"/>.</summary>
+    /// <summary>Requests an exclusive lock in addition to those already requested. The client keeps requesting it until <see cref="GiveBack"/> is called.</summary>
     public void Want(string name)
     {
         _wishes.Add(new Wish(name));
         Ask();
     }
 
-    /// <summary>It has done what it wanted the lock for, or wants it no more.</summary>
+    /// <summary>Releases a lock, or withdraws the request for it.</summary>
     public void GiveBack(string name)
     {
         if (_wishes.Find(wish => wish.Name == name) is not { } wish) return;
         _wishes.Remove(wish);
         if (_session == 0 || wish.Request == 0) return;
         var (session, request) = (_session, wish.Request);
-        Trace($"gives {name} back");
+        Trace($"releases {name}");
         Say(node => node.ReleaseLock(Host.Local, session, request, Host));
     }
 
-    /// <summary>The system does not let it run for a while. Its clock goes on.</summary>
+    /// <summary>Suspends the client for a while, as the operating system might. Its clock keeps running.</summary>
     public void Freeze(long nanoseconds)
     {
         Trace($"freezes for {nanoseconds / 1_000_000} ms");
@@ -95,8 +95,8 @@ internal sealed class LockUser : ILockProgram
     public void Hear(LockEvent news) => Take(() =>
     {
         if (news.Session.Number != _session) return;
-        if (news.Kind == LockEventKind.Lost) Forget();   // its daemon ends the call, whichever lock it was
-        if (_wishes.Find(wish => wish.Request == news.Request && wish.Request != 0) is not { } wish) return;   // given back meanwhile
+        if (news.Kind == LockEventKind.Lost) Forget();   // The daemon ends the whole session when any lock is lost.
+        if (_wishes.Find(wish => wish.Request == news.Request && wish.Request != 0) is not { } wish) return;   // The lock was released in the meantime.
         if (news.Kind == LockEventKind.Granted)
         {
             wish.Token = news.Token;
@@ -104,7 +104,7 @@ internal sealed class LockUser : ILockProgram
         }
         else if (news.Kind == LockEventKind.Deadlock)
         {
-            Trace($"is refused {wish.Name}: {news.DeadlockDescription}");
+            Trace($"is denied {wish.Name}: {news.DeadlockDescription}");
             Refusals++;
             _wishes.Remove(wish);
         }
@@ -121,7 +121,7 @@ internal sealed class LockUser : ILockProgram
         foreach (var wish in _wishes.Where(static wish => wish.IsHeld)) Ledger.Write(this, wish.Name, wish.Token);
         if (HasRunOut) Close();
         var isAnother = _generation != Host.Generation || !Host.IsRunning;
-        if (isAnother && !_wishes.Exists(static wish => wish.IsHeld)) Open();   // what it has of the daemon before it may use for the rest of its time
+        if (isAnother && !_wishes.Exists(static wish => wish.IsHeld)) Open();   // Locks from the previous daemon stay usable until their lease expires.
         else if (!isAnother && _session != 0 && _isEnding) Close();
         else if (!isAnother && _session != 0) AskForTime();
         if (!_isEnding || _session != 0) _world.At(_world.Now + TurnEvery, Turn);
@@ -179,12 +179,12 @@ internal sealed class LockUser : ILockProgram
             wish.Request = ++_lastRequest;
             var firstOfWork = wish == _wishes[0] ? 0 : _wishes[0].Request;
             var (session, asked) = (_session, new LockOperation.Acquire(_session, wish.Request, wish.Name, LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: firstOfWork));
-            Trace($"asks for {wish.Name}");
+            Trace($"requests {wish.Name}");
             Say(node => node.AcquireLocks(Host.Local, session, [asked], Host));
         }
     }
 
-    /// <summary>Acts on all that was granted, as long as there is time for it.</summary>
+    /// <summary>Starts using every granted lock, provided that the lease is still valid.</summary>
     private void Begin()
     {
         if (Host.Local >= _validUntil) return;
@@ -194,7 +194,7 @@ internal sealed class LockUser : ILockProgram
             wish.IsHeld = true;
             _world.CheckLock(Host, this, wish.Name, LockMode.Exclusive, wish.Token);
             if (!isNew) continue;
-            Trace($"has {wish.Name}");
+            Trace($"holds {wish.Name}");
             Grants++;
             Ledger.Write(this, wish.Name, wish.Token);
         }
@@ -207,7 +207,7 @@ internal sealed class LockUser : ILockProgram
         Forget();
     }
 
-    /// <summary>Its session is over. What it wants it will ask for in the next one.</summary>
+    /// <summary>Discards the session's state. The client requests the locks that it still wants in its next session.</summary>
     private void Forget()
     {
         if (_wishes.Exists(static wish => wish.IsHeld)) Trace("has lost its locks");
@@ -221,7 +221,7 @@ internal sealed class LockUser : ILockProgram
         _world.At(_world.Now + CallDelay, Deliver);
     }
 
-    /// <summary>The first of what is on its way to the daemon arrives, whichever arrival was chosen: one connection keeps its order.</summary>
+    /// <summary>Delivers the oldest pending request to the daemon, whichever delivery event the explorer chose, because a connection preserves order.</summary>
     private void Deliver()
     {
         if (_world.Now < Host.BusyUntil)
@@ -240,27 +240,27 @@ internal sealed class LockUser : ILockProgram
         _world.At(Math.Max(_world.Now + CallDelay, _frozenUntil), Listen);
     }
 
-    /// <summary>As <see cref="Deliver"/>, the other way.</summary>
+    /// <summary>Delivers the oldest pending message from the daemon to the client. This is the counterpart of <see cref="Deliver"/>.</summary>
     private void Listen()
     {
         if (IsFrozen) _world.At(_frozenUntil, Listen);
         else _told.Dequeue()();
     }
 
-    private void Trace(string does) => _world.Trace(Host, $"program of session {_session} {does}");
+    private void Trace(string does) => _world.Trace(Host, $"client of session {_session} {does}");
 
-    /// <summary>A name that it wants.</summary>
+    /// <summary>A lock that the client wants or holds.</summary>
     private sealed class Wish(string name)
     {
         public string Name { get; } = name;
 
-        /// <summary>0: this session has not asked for it yet.</summary>
+        /// <summary>The request id, or 0 if the current session has not requested the lock yet.</summary>
         public ulong Request { get; set; }
 
-        /// <summary>0: it was not granted.</summary>
+        /// <summary>The fencing token, or 0 if the lock has not been granted.</summary>
         public ulong Token { get; set; }
 
-        /// <summary>It acts on it.</summary>
+        /// <summary>Whether the client is using the lock.</summary>
         public bool IsHeld { get; set; }
     }
 }

@@ -2,7 +2,7 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster;
 
-/// <summary>What is pending, in no order: whoever explores looks at all of it and takes what it chose.</summary>
+/// <summary>The pending simulation events, unsorted. The explorer inspects all of them and removes the one that it chooses.</summary>
 internal sealed class Pending : IAgenda
 {
     private Due[] _all = new Due[64];
@@ -21,7 +21,7 @@ internal sealed class Pending : IAgenda
 
     public Due Pop() => Take(First());
 
-    /// <summary>Takes what is at a place; the last one moves there.</summary>
+    /// <summary>Removes and returns the event at an index. The last event moves into its slot.</summary>
     public Due Take(int place)
     {
         var taken = _all[place];

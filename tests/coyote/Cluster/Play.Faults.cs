@@ -4,25 +4,25 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster;
 
-/// <content>What can be done to a cluster.</content>
+/// <content>The faults and actions that a suite can apply to the cluster.</content>
 internal sealed partial class Play
 {
-    private const string CopyName = "a datagram arrives twice";
+    private const string CopyName = "datagram duplication";
     private static readonly string[] LossNames = [.. Enumerable.Range(0, 1 + (int)Enum.GetValues<DatagramKind>().Max()).Select(kind => $"loss of {(DatagramKind)kind}")];
 
     private readonly List<Loss> _losses = [];
     private ulong _mark;
 
-    /// <summary>Which direction of which pair is cut now.</summary>
+    /// <summary>The network paths that are currently blocked, indexed by sender and receiver position.</summary>
     private bool[,] Cuts { get; }
 
-    /// <summary>A message of its own bytes to the raw ring.</summary>
+    /// <summary>Sends a message with a unique payload on the raw ring.</summary>
     public void Submit(Host host, DeliveryLevel level, int bytes = 24) => host.Submit(Payload(bytes), level);
 
-    /// <summary>The host's first session sends to its groups.</summary>
+    /// <summary>Sends a message from one of the host's sessions (by default the first) to that session's groups.</summary>
     public void SendToGroups(Host host, DeliveryLevel level, int session = 0, int bytes = 24) => host.SendToGroups(session, Payload(bytes), level);
 
-    /// <summary>The machine stops at once. Without power nobody's connection is closed for it, so nobody gets a hint.</summary>
+    /// <summary>Crashes a node immediately. After a power loss no TCP connections are closed, so the peers get no tripwire hint.</summary>
     public void Crash(Host host, bool isPowerLoss = false)
     {
         host.Crash();
@@ -33,8 +33,8 @@ internal sealed partial class Play
         }
     }
 
-    /// <summary>Machines of different sides do not hear each other; those of one side do.</summary>
-    /// <param name="sides">By position.</param>
+    /// <summary>Partitions the network. Nodes can communicate only within their own partition.</summary>
+    /// <param name="sides">The partition number of each node, indexed by position.</param>
     public void Split(params ReadOnlySpan<int> sides)
     {
         for (var from = 0; from < sides.Length; from++)
@@ -43,7 +43,7 @@ internal sealed partial class Play
         }
     }
 
-    /// <summary>What one sends does not reach the other any more, or does again.</summary>
+    /// <summary>Blocks or restores the network path from one node to another, in that direction only.</summary>
     public void CutPath(int from, int to, bool isCut)
     {
         if (from == to || Cuts[from, to] == isCut) return;
@@ -59,14 +59,14 @@ internal sealed partial class Play
         }
     }
 
-    /// <summary>Of the datagrams of a kind (to a machine, counted per target) the one with this number, from 0 on, is lost.</summary>
+    /// <summary>Drops one future datagram of a kind, after letting <paramref name="number"/> of them pass. If a target is given, only datagrams to that node count.</summary>
     public void Lose(DatagramKind kind, int number, int? target = null)
     {
         _losses.Add(new Loss(kind, target) { Left = number });
         _done.TryAdd(LossNames[(int)kind], 0);
     }
 
-    /// <summary>A datagram that is pending arrives twice; without effect while there is none.</summary>
+    /// <summary>Duplicates the pending datagram with the given index. Does nothing if there is no such datagram.</summary>
     public void Duplicate(int number)
     {
         _done.TryAdd(CopyName, 0);
@@ -80,7 +80,7 @@ internal sealed partial class Play
         }
     }
 
-    /// <summary>An operator gives a machine a key file.</summary>
+    /// <summary>Replaces a node's key file, as an operator would.</summary>
     public static void GiveKeys(Host host, params ReadOnlySpan<(byte Id, bool IsActive)> keys)
     {
         var ring = new ClusterKey[keys.Length];
@@ -96,7 +96,7 @@ internal sealed partial class Play
         return secret;
     }
 
-    /// <summary>No two are alike.</summary>
+    /// <summary>Creates a payload that is unique within this iteration.</summary>
     private byte[] Payload(int bytes)
     {
         var payload = new byte[bytes];
@@ -119,14 +119,14 @@ internal sealed partial class Play
         return false;
     }
 
-    /// <summary>One datagram to lose.</summary>
+    /// <summary>A planned loss of one datagram.</summary>
     private sealed class Loss(DatagramKind kind, int? target)
     {
         public DatagramKind Kind { get; } = kind;
 
         public int? Target { get; } = target;
 
-        /// <summary>So many pass before it.</summary>
+        /// <summary>The number of matching datagrams that still pass before one is dropped.</summary>
         public int Left { get; set; }
     }
 }

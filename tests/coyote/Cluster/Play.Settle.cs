@@ -4,36 +4,36 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster;
 
-/// <content>The end of an iteration: faults stop, time passes in order, and the cluster has to come together.</content>
+/// <content>The final phase of an iteration: faults stop, events run in time order, and the cluster must converge.</content>
 internal sealed partial class Play
 {
-    /// <summary>3 x (token + consensus), the merge, and a hold-down of a machine that was cut off again and again.</summary>
+    /// <summary>The convergence deadline in nanoseconds. It covers 3 x (token + consensus timeout), a merge, and the hold-down of a flapping node.</summary>
     private const long SettleMax = 20_000_000_000;
 
     private const int StepsPerLook = 4;
 
-    /// <summary>Two token timeouts: long enough for a timer that was left behind to fire.</summary>
+    /// <summary>The stability period in nanoseconds. Two token timeouts are long enough for any stale timer to fire.</summary>
     private const long CalmTime = 2_000_000_000;
 
-    /// <summary>Disks that cannot be written stay so to the end: whoever needs none of them must not be stopped by it.</summary>
+    /// <summary>Whether failing disks keep failing during the final phase. A node that does not need to write must not be blocked by its disk.</summary>
     public bool DisksStayBroken { get; set; }
 
-    /// <summary>What operators still do once all are together: words that would keep the cluster from its rest are taken back.</summary>
+    /// <summary>An action to run once the cluster has converged, for example to undo operator commands that would keep it from reaching a steady state.</summary>
     public Action? WhenTogether { get; set; }
 
-    /// <summary>All faults end and everybody runs: within a bounded time all are in one view, quorate, with the same groups, what was accepted is delivered, and then nothing changes any more.</summary>
+    /// <summary>Ends all faults and starts all nodes. Then checks that within a bounded time all nodes share one quorate view, agree on the groups and have delivered every accepted message, and that the cluster then stays stable.</summary>
     public void Settle()
     {
         EndFaults();
         var deadline = World.Now + SettleMax;
-        Pass(2 * (long)World.LinkDown.TotalNanoseconds); // silence that began under the faults may still end in a verdict: calm (I15) begins after it
+        Pass(2 * (long)World.LinkDown.TotalNanoseconds); // Silence that began during the faults can still trigger failure detection. The stable period (I15) starts after that.
         var last = new LastWords(this);
         for (var looks = 0; !(looks % StepsPerLook == 0 && IsSettled() && last.AreHeard()); looks++)
         {
             StartStopped();
             if (_pending.Count == 0 || _pending.NextAt > deadline)
             {
-                _exploration.Assert(false, $"I14: faults have ended for {SettleMax / 1_000_000_000} s of virtual time and the cluster has not come together: {Unsettled()}");
+                _exploration.Assert(false, $"I14: the cluster has not converged {SettleMax / 1_000_000_000} s of virtual time after the faults ended: {Unsettled()}");
                 return;
             }
             DoNext();
@@ -44,7 +44,7 @@ internal sealed partial class Play
         Finish(calmSince);
     }
 
-    /// <summary>Time passes in order; no further than until <paramref name="isEnough"/> says so.</summary>
+    /// <summary>Advances virtual time and runs the pending events in time order. Stops early when <paramref name="isEnough"/> returns true.</summary>
     public void Pass(long nanoseconds, Func<bool>? isEnough = null)
     {
         for (var end = World.Now + nanoseconds; _pending.Count > 0 && _pending.NextAt <= end && isEnough?.Invoke() != true;) DoNext();
@@ -58,7 +58,7 @@ internal sealed partial class Play
         Do(due);
     }
 
-    /// <summary>Judges the whole history: nothing is under way, all are together and nothing excuses a change since a while.</summary>
+    /// <summary>Runs the checks on the complete history. Requires that no messages are in flight, the cluster has converged, and no fault has occurred since <paramref name="calmSince"/>.</summary>
     private void Finish(long calmSince)
     {
         foreach (var host in Hosts)
@@ -85,7 +85,7 @@ internal sealed partial class Play
         StartStopped();
     }
 
-    /// <summary>A service manager starts whatever has stopped, also what leaves on purpose.</summary>
+    /// <summary>Starts every stopped node, as a service manager would. This includes nodes that shut down deliberately.</summary>
     private void StartStopped()
     {
         foreach (var host in Hosts)
@@ -94,7 +94,7 @@ internal sealed partial class Play
         }
     }
 
-    /// <summary>When all are together each says one thing more; when everybody has heard all of it, nothing that was said before is under way.</summary>
+    /// <summary>A flush barrier. After convergence each node sends one more safe message. Once every node has delivered all of these, no earlier message is still in flight.</summary>
     private sealed class LastWords
     {
         private readonly Play _play;
@@ -111,7 +111,7 @@ internal sealed partial class Play
 
         public bool AreHeard()
         {
-            var view = _play.Hosts[0].View!.Id; // all are together
+            var view = _play.Hosts[0].View!.Id; // The cluster has converged, so there is a view.
             if (_saidIn != view)
             {
                 _saidIn = view;
@@ -144,9 +144,9 @@ internal sealed partial class Play
 
     private string Unsettled() => string.Join("; ", Hosts.Select(host => host.Node is not { } node ? $"{host.Id} is down"
         : $"{host.Id} is {Node.Describe.EnumName(node.State)} in {(host.View is { } view ? $"({string.Join(',', view.Members.Select(member => member.Node))})" : "no view")}, " +
-          $"{node.QueuedMessages} messages wait, groups {(node.Groups.IsSynchronising ? "synchronise" : "are known")}, quorum {(node.Quorum.IsSynchronizing ? "synchronises" : node.Quorum.IsQuorate ? "yes" : "MISSING")}"));
+          $"{node.QueuedMessages} messages queued, groups {(node.Groups.IsSynchronising ? "synchronizing" : "synchronized")}, quorum {(node.Quorum.IsSynchronizing ? "synchronizing" : node.Quorum.IsQuorate ? "yes" : "MISSING")}"));
 
-    /// <summary>What can be seen of the cluster: phases, views, verdicts, queues, and what is under way. For coverage, not for proof.</summary>
+    /// <summary>Hashes the observable cluster state: protocol phases, views, quorum states, queue lengths and pending events. The hash measures coverage; equal hashes do not prove equal states.</summary>
     private ulong Fingerprint()
     {
         var hash = 0xCBF29CE484222325UL;

@@ -5,15 +5,15 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster;
 
-/// <summary>One iteration: a cluster, what is pending in it, what may be done to it, and whoever chooses among all that.</summary>
+/// <summary>One iteration of a cluster suite. Holds the simulated cluster, its pending events and the suite's scripted actions, and lets the explorer choose their order.</summary>
 /// <remarks>
-/// A step is one choice: a datagram arrives, a timer fires, a disk write ends, or a deed of the suite is done (a crash, a cut, a message). Among what is
-/// pending everything may go next that is due at most <see cref="Window"/> after the earliest, so nothing is later than that. Whatever a choice does is
-/// judged at once; <see cref="Settle"/> judges the end.
+/// Each step is one choice: a datagram arrives, a timer fires, a disk write completes, or a scripted action runs (a crash, a partition, a message). Any pending
+/// event that is due within <see cref="Window"/> of the earliest may run next, which bounds how far an event is delayed. The invariants are checked after every
+/// step, and <see cref="Settle"/> checks the final state.
 /// </remarks>
 internal sealed partial class Play
 {
-    /// <summary>Things that may go next at a time; the earliest of more.</summary>
+    /// <summary>The maximum number of pending events that the explorer can choose from in one step. If more are eligible, the earliest are offered.</summary>
     public const int EnabledMax = 16;
 
     private const int FirstDeed = 1 << 24;
@@ -26,7 +26,7 @@ internal sealed partial class Play
     private readonly int[] _ids = new int[EnabledMax + DeedsMax];
     private readonly int[] _where = new int[EnabledMax + DeedsMax];
 
-    /// <summary>Deeds of a suite.</summary>
+    /// <summary>The maximum number of scripted actions in one iteration.</summary>
     public const int DeedsMax = 32;
 
     public Play(IExploration exploration, Start start)
@@ -43,54 +43,54 @@ internal sealed partial class Play
 
     public World World { get; }
 
-    /// <summary>Steps explored so far.</summary>
+    /// <summary>The number of steps explored so far.</summary>
     public int Steps { get; private set; }
 
-    /// <summary>Steps that the end took, in the order of time.</summary>
+    /// <summary>The number of events that ran in time order, without a choice by the explorer.</summary>
     public int StepsOfSettling { get; private set; }
 
-    /// <summary>How much later than the earliest pending thing something may be due and yet go first, in nanoseconds.</summary>
+    /// <summary>The reordering window in nanoseconds. An event may run first if it is due at most this much later than the earliest pending event.</summary>
     public long Window { get; set; } = 12_000_000;
 
-    /// <summary>A rule of the suite's own, judged after each step.</summary>
+    /// <summary>An additional, suite-specific check that runs after each step.</summary>
     public Action? AfterEachStep { get; set; }
 
-    /// <summary>How often each deed that was offered was done, and each loss that was asked for struck: 0 says that it was only meant to.</summary>
+    /// <summary>How many times each offered action ran and each planned datagram loss occurred. A count of 0 means that it was planned but never happened.</summary>
     public IReadOnlyDictionary<string, int> Done => _done;
 
     public IReadOnlyList<Host> Hosts => World.Hosts;
 
-    /// <summary>A data choice: 0 to <paramref name="end"/> - 1.</summary>
+    /// <summary>Lets the explorer choose an integer from 0 to <paramref name="end"/> - 1.</summary>
     public int Choose(int end) => end == 1 ? 0 : _exploration.NextInteger(end);
 
     public bool Choose() => _exploration.NextBoolean();
 
-    /// <summary>A machine.</summary>
+    /// <summary>Lets the explorer choose a host.</summary>
     public Host ChooseHost() => Hosts[Choose(Hosts.Count)];
 
     public void Assert(bool condition, string message) => _exploration.Assert(condition, message);
 
-    /// <summary>Something that may be done once, from a step on and while <paramref name="when"/> holds: an actor like everything pending.</summary>
-    /// <param name="place">Position of the machine it happens to; the number of machines for the network.</param>
-    /// <param name="deed">What happens.</param>
-    /// <param name="fromStep">Not before.</param>
-    /// <param name="when">Only then.</param>
-    /// <param name="name">In <see cref="Done"/>; its text unless told.</param>
+    /// <summary>Registers an action that the explorer may run at most once. While it is enabled, it competes with the pending events at each step.</summary>
+    /// <param name="place">The position of the affected host, or the number of hosts if the action affects the network.</param>
+    /// <param name="deed">The action to run.</param>
+    /// <param name="fromStep">The first step at which the action is enabled.</param>
+    /// <param name="when">A condition that must hold for the action to be enabled.</param>
+    /// <param name="name">The action's key in <see cref="Done"/>. Defaults to the action's source text.</param>
     public void Offer(int place, Action deed, int fromStep = 0, Func<bool>? when = null, [CallerArgumentExpression(nameof(deed))] string name = "")
     {
-        if (_deeds.Count == DeedsMax) throw new InvalidOperationException($"a suite has at most {DeedsMax} deeds");
+        if (_deeds.Count == DeedsMax) throw new InvalidOperationException($"a suite may offer at most {DeedsMax} actions");
         _done.TryAdd(name, 0);
         _deeds.Add(new Deed(FirstDeed + _deeds.Count, place, deed, fromStep, when, name));
     }
 
-    /// <summary>Something that happens at this step whatever is chosen: for stories whose times are searched and not their order.</summary>
+    /// <summary>Runs an action immediately, without a choice by the explorer. Used by scenarios that vary the timing of their actions but not the order.</summary>
     public void DoNow(Action deed, [CallerArgumentExpression(nameof(deed))] string name = "")
     {
         _done[name] = _done.GetValueOrDefault(name) + 1;
         Guarded(deed);
     }
 
-    /// <summary>So many choices; fewer when nothing can happen any more.</summary>
+    /// <summary>Lets the explorer run the given number of steps. Stops early if no event or action is left.</summary>
     public void Explore(int steps)
     {
         for (var end = Steps + steps; Steps < end; Steps++)
@@ -120,7 +120,7 @@ internal sealed partial class Play
         }
     }
 
-    /// <summary>Nothing can happen, but something may be done later: no choice, the step is that one's.</summary>
+    /// <summary>Skips ahead to the step at which the next action becomes enabled. Called when nothing is enabled. Returns false if there is no such step before <paramref name="end"/>.</summary>
     private bool GoToNextDeed(int end)
     {
         var next = int.MaxValue;
@@ -133,7 +133,7 @@ internal sealed partial class Play
         return true;
     }
 
-    /// <summary>Places of what may go next, by time and then by tie. What would do nothing any more is thrown away.</summary>
+    /// <summary>Collects the indexes of the events that may run next, sorted by due time and then by tie-breaker, and returns their count. Discards events that would no longer have any effect.</summary>
     private int Enabled()
     {
         var earliest = long.MaxValue;
@@ -190,7 +190,7 @@ internal sealed partial class Play
         Judge();
     }
 
-    /// <summary>What broke since the last step ends the iteration.</summary>
+    /// <summary>Fails the iteration if an invariant was violated since the last step.</summary>
     private void Judge()
     {
         AfterEachStep?.Invoke();
@@ -199,7 +199,7 @@ internal sealed partial class Play
         _exploration.Assert(false, $"{first.Id}: {first.Sentence}");
     }
 
-    /// <summary>A node must not throw whatever it is given.</summary>
+    /// <summary>Fails the iteration because of an exception. A node must never throw, whatever its input.</summary>
     private void Fail(Exception thrown) => _exploration.Assert(false, thrown switch
     {
         PromiseBrokenException broken => $"{broken.Id}: {broken.Message}",
@@ -211,7 +211,7 @@ internal sealed partial class Play
     private static string Where(Exception thrown) =>
         thrown.StackTrace is { } stack ? $" ({stack.Split('\n')[0].Trim().Split(" in ")[0]})" : "";
 
-    /// <summary>Something a suite may do.</summary>
+    /// <summary>A scripted action that a suite has offered to the explorer.</summary>
     private sealed class Deed(int id, int place, Action @do, int fromStep, Func<bool>? when, string name)
     {
         public int Id { get; } = id;

@@ -5,14 +5,14 @@ using Xunit;
 
 namespace Membership.Exploration.Cluster;
 
-/// <summary>Every suite finds nothing in the product and something where a lie is told. Long runs are the runner's.</summary>
+/// <summary>Checks that every cluster suite passes on the real code and fails when a violation is injected. Long explorations are left to the runner.</summary>
 public class SuiteTests
 {
     private const int Iterations = 60;
     private const int IterationsToNotice = 40;
     private const int IterationsToStrike = 400;
 
-    /// <summary>By then each deed of a suite has been offered, whatever is drawn.</summary>
+    /// <summary>The number of iterations after which a suite has offered each of its actions, whatever the random choices were.</summary>
     private const int IterationsToOffer = 40;
 
     public static TheoryData<string> Names => [.. ClusterSuites.Suites.Select(suite => suite.Name)];
@@ -126,7 +126,7 @@ public class SuiteTests
     public void The_page_of_guarantees_names_suites_that_exist()
     {
         var known = new ClusterSuites().All.Concat(new Ideal.IdealSuites().All).Select(suite => suite.Name).ToHashSet();
-        var hosts = string.Concat(Directory.GetFiles(Path.Combine(Root(), "tests", "coyote", "Hosts"), "*.cs", SearchOption.AllDirectories).Select(File.ReadAllText)); // suites of another program
+        var hosts = string.Concat(Directory.GetFiles(Path.Combine(Root(), "tests", "coyote", "Hosts"), "*.cs", SearchOption.AllDirectories).Select(File.ReadAllText)); // These suites are in a separate project.
         var named = File.ReadLines(Path.Combine(Root(), "docs", "guarantees.md"))
             .Where(line => line.StartsWith("| ", StringComparison.Ordinal) && line.Split('|').Length > 4)
             .SelectMany(line => line.Split('|')[3].Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
@@ -138,7 +138,7 @@ public class SuiteTests
         Assert.All(named.Except(known), name => Assert.Contains($"\"{name}\"", hosts, StringComparison.Ordinal));
     }
 
-    private static string Root([CallerFilePath] string here = "") => Path.Combine(Path.GetDirectoryName(here)!, "..", "..", ".."); // a source file has a folder
+    private static string Root([CallerFilePath] string here = "") => Path.Combine(Path.GetDirectoryName(here)!, "..", "..", ".."); // A source file always has a directory.
 
     private static ClusterSuite Suite(string name) => ClusterSuites.Suites.Single(suite => suite.Name == name);
 

@@ -7,7 +7,7 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster;
 
-/// <summary>A cluster at the moment where the iterations of a suite begin, and what is pending there.</summary>
+/// <summary>The state in which the iterations of a suite start: a simulated cluster and its pending events.</summary>
 internal sealed class Start(World world, Pending pending)
 {
     public World World { get; } = world;
@@ -15,38 +15,38 @@ internal sealed class Start(World world, Pending pending)
     public Pending Pending { get; } = pending;
 }
 
-/// <summary>How the clusters of a suite begin. Most begin in a formed ring with members in a group, so that no step is spent on getting there.</summary>
+/// <summary>Describes the initial state of a suite's cluster. Most suites start with a formed ring and a joined group, so that no explored steps are spent on setup.</summary>
 internal sealed record Template
 {
     private const ulong Seed = 20260813;
     private const long FormationMax = 60_000_000_000;
     private const long QuietTime = 1_500_000_000;
 
-    /// <summary>The group that every machine's first session is in.</summary>
+    /// <summary>The group that the first session of every node has joined.</summary>
     public const string Group = "a";
 
     public required WorldOptions Options { get; init; }
 
-    /// <summary>False: nobody has been started.</summary>
+    /// <summary>Whether the ring is already formed. If false, no node has been started.</summary>
     public bool IsFormed { get; init; } = true;
 
-    /// <summary>Machines that stay off.</summary>
+    /// <summary>The number of nodes that are not started.</summary>
     public int Absent { get; init; }
 
-    /// <summary>How much faster each machine's clock runs, in parts of a million, by position; empty: all run alike.</summary>
+    /// <summary>The clock drift of each host in parts per million, indexed by position. Positive values are faster. Empty means no drift.</summary>
     public IReadOnlyList<long> ClockDriftPpm { get; init; } = [];
 
-    /// <summary>What happens to the world before it stands still, after the ring was formed.</summary>
+    /// <summary>An additional setup step that runs after the ring has formed and before the snapshot is taken.</summary>
     public Action<World>? Prepare { get; init; }
 
-    /// <summary>Small buffers: what a node keeps room for in production would be most of what a copy costs. Datagrams have the size they have before any
-    /// search for larger paths, which also keeps probes out of the schedules.</summary>
+    /// <summary>The options for three nodes. Buffers are small, because production-sized buffers would dominate the cost of a copy. Datagrams keep the size that they have
+    /// before path MTU discovery, which also keeps MTU probes out of the schedules.</summary>
     public static WorldOptions Options3 { get; } = Of(3);
 
     public static WorldOptions Of(int nodes) =>
         new() { Nodes = nodes, WindowFrames = 256, WindowBytes = 40_000, VisitBytes = 20_000, QueueBytesMax = 64 * 1024, DatagramBytesMax = 1232 };
 
-    /// <summary>Brings a cluster there, once; its copies begin the iterations of one thread.</summary>
+    /// <summary>Builds the initial state and takes a snapshot of it. Each iteration on the calling thread starts from a copy of that snapshot.</summary>
     public Snapshot<Start> Build()
     {
         var pending = new Pending();
@@ -56,7 +56,7 @@ internal sealed record Template
         for (var position = 0; position < ClockDriftPpm.Count; position++) world.Hosts[position].ClockDriftPpm = ClockDriftPpm[position];
         if (IsFormed) Form(world);
         Prepare?.Invoke(world);
-        if (world.History.Violations.Count > 0) throw new InvalidOperationException($"before anything is explored: {world.History.Violations[0]}");
+        if (world.History.Violations.Count > 0) throw new InvalidOperationException($"an invariant was violated during setup, before the exploration started: {world.History.Violations[0]}");
         return new Snapshot<Start>(new Start(world, pending), Rules);
     }
 

@@ -5,13 +5,13 @@ using System.Runtime.CompilerServices;
 
 namespace Membership.Exploration.Cluster.Copying;
 
-/// <summary>Where a type keeps references, in a fixed order: those of its own fields and those inside structs that its fields hold.</summary>
-/// <remarks>Compiled to a method that replaces them: read-only fields too, which is what reflection's emit can and expression trees cannot.</remarks>
+/// <summary>Lists the reference fields of a type in a fixed order, including those nested in its struct fields.</summary>
+/// <remarks>The list is compiled into a method that overwrites those references. It uses Reflection.Emit, because expression trees cannot assign read-only fields.</remarks>
 internal sealed class Layout
 {
     private const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
     private static readonly ConcurrentDictionary<Type, Layout> Known = [];
-    private static readonly MethodInfo TakeMethod = typeof(Layout).GetMethod(nameof(Take), BindingFlags.Static | BindingFlags.NonPublic)!; // it is below
+    private static readonly MethodInfo TakeMethod = typeof(Layout).GetMethod(nameof(Take), BindingFlags.Static | BindingFlags.NonPublic)!; // The method is declared below.
 
     private readonly FieldInfo[][] _paths;
     private readonly Type _type;
@@ -26,12 +26,12 @@ internal sealed class Layout
         _paths = [.. paths];
     }
 
-    /// <summary>How many references an instance (or an element, of a struct) has.</summary>
+    /// <summary>The number of references in one instance, or in one array element if the type is a struct.</summary>
     public int Count => _paths.Length;
 
     public static Layout Of(Type type) => Known.GetOrAdd(type, static key => new Layout(key));
 
-    /// <summary>The references of an instance in the order of the layout.</summary>
+    /// <summary>Returns the references of an instance in layout order.</summary>
     public IEnumerable<object?> References(object instance)
     {
         foreach (var path in _paths)
@@ -42,13 +42,13 @@ internal sealed class Layout
         }
     }
 
-    /// <summary>Names of the fields that lead to a reference, for messages.</summary>
+    /// <summary>Returns the field path of a reference, for error messages.</summary>
     public string Name(int reference) => $"{_type.Name}.{string.Join('.', _paths[reference].Select(field => field.Name))}";
 
-    /// <summary>Points the references of a shallow copy at other copies: reference i at number <c>slots[start + i]</c>, or leaves it where that is 0.</summary>
+    /// <summary>Redirects the references of a shallow copy to the other copies. Reference i is set to the copy with the one-based number <c>slots[start + i]</c>, and stays unchanged if that number is 0.</summary>
     public void Fix(object copy, object[] copies, int[] slots, int start) => (_fixObject ??= CompileForObject())(copy, copies, slots, start);
 
-    /// <summary>The same for each element of an array of structs.</summary>
+    /// <summary>Redirects the references in each element of an array of structs, as <see cref="Fix"/> does for an object.</summary>
     public void FixElements(Array copy, object[] copies, int[] slots, int start)
     {
         _fixElement ??= CompileForElement();
@@ -114,16 +114,16 @@ internal sealed class Layout
     }
 }
 
-/// <summary>Points the references of one array element elsewhere.</summary>
+/// <summary>Redirects the references of one array element to the copied objects.</summary>
 internal delegate void ElementFixer<T>(ref T element, object[] copies, int[] slots, int start);
 
-/// <summary>Loops over arrays whose element type is known at run time only.</summary>
+/// <summary>Provides loops over arrays whose element type is known only at run time.</summary>
 internal static class ElementLoops
 {
     private static readonly ConcurrentDictionary<Type, Action<Array, Delegate, object[], int[], int, int>> Known = [];
 
     public static Action<Array, Delegate, object[], int[], int, int> Of(Type element) => Known.GetOrAdd(element, static key =>
-        typeof(ElementLoops).GetMethod(nameof(Loop), BindingFlags.Static | BindingFlags.NonPublic)!.MakeGenericMethod(key) // it is below
+        typeof(ElementLoops).GetMethod(nameof(Loop), BindingFlags.Static | BindingFlags.NonPublic)!.MakeGenericMethod(key) // The method is declared below.
             .CreateDelegate<Action<Array, Delegate, object[], int[], int, int>>());
 
     private static void Loop<T>(Array array, Delegate fix, object[] copies, int[] slots, int start, int count)

@@ -4,27 +4,27 @@ using System.Runtime.CompilerServices;
 
 namespace Membership.Exploration.Cluster.Copying;
 
-/// <summary>What the copies of a graph have in common.</summary>
+/// <summary>Defines which objects the copies of an object graph share instead of duplicating.</summary>
 internal sealed record SharingRules
 {
-    /// <summary>Instances of these types never change, or only in ways that no copy can see.</summary>
+    /// <summary>Returns whether instances of a type can be shared, because they are immutable or change only in ways that no copy can observe.</summary>
     public required Func<Type, bool> IsShared { get; init; }
 
-    /// <summary>Byte arrays of at least this size are scratch: nothing in them is read before it is written in the same input.</summary>
+    /// <summary>The size from which a byte array counts as a scratch buffer and is shared. While handling one input, the code always writes such a buffer before it reads it.</summary>
     public int ScratchBytesMin { get; init; } = int.MaxValue;
 }
 
-/// <summary>A graph of objects that stands still, and copies of it: each like a world of its own, made in microseconds.</summary>
+/// <summary>A snapshot of an object graph, from which independent deep copies can be made in microseconds.</summary>
 /// <remarks>
-/// Works because protocol cores are plain state: no handle, thread or clock. The walk over the graph happens once and leaves a recipe (which objects,
-/// which reference points where), so that a copy costs one shallow copy per object and no look-up. Spares (what lies in a <see cref="Stack{T}"/>
-/// to be used again) and scratch arrays are shared: use one copy at a time, on one thread.
+/// This works because protocol cores are plain state, without handles, threads or clocks. The graph is traversed once to record its objects and the target
+/// of every reference, so a copy costs one shallow copy per object and no lookups. Pooled objects (the items of a <see cref="Stack{T}"/>) and scratch
+/// buffers are shared between copies, so use only one copy at a time, on one thread.
 /// </remarks>
 internal sealed class Snapshot<T>
     where T : class
 {
     private static readonly Func<object, object> ShallowCopy =
-        typeof(object).GetMethod("MemberwiseClone", BindingFlags.Instance | BindingFlags.NonPublic)!.CreateDelegate<Func<object, object>>(); // every object has it
+        typeof(object).GetMethod("MemberwiseClone", BindingFlags.Instance | BindingFlags.NonPublic)!.CreateDelegate<Func<object, object>>(); // Every object has this method.
 
     private readonly SharingRules _rules;
     private readonly object[] _originals;
@@ -32,7 +32,7 @@ internal sealed class Snapshot<T>
     private readonly int[] _slots;
     private readonly object[] _copies;
 
-    /// <exception cref="NotSupportedException">Something in the graph cannot be copied; the message says where it is.</exception>
+    /// <exception cref="NotSupportedException">The graph contains an object that cannot be copied. The message identifies it.</exception>
     public Snapshot(T root, SharingRules rules)
     {
         _rules = rules;
@@ -45,13 +45,13 @@ internal sealed class Snapshot<T>
         _copies = new object[_originals.Length];
     }
 
-    /// <summary>Objects in a copy.</summary>
+    /// <summary>The number of objects in one copy.</summary>
     public int Count => _originals.Length;
 
-    /// <summary>Bytes of arrays that each copy has of its own.</summary>
+    /// <summary>The total size of the arrays that each copy duplicates, in bytes.</summary>
     public long ArrayBytes => _originals.OfType<Array>().Sum(array => (long)array.Length * ElementBytes(array));
 
-    /// <summary>What a copy consists of, for whoever wants it cheaper.</summary>
+    /// <summary>The objects that each copy duplicates. Useful for finding out how to make a copy cheaper.</summary>
     public IEnumerable<object> Originals => _originals;
 
     public T Copy()
@@ -80,9 +80,9 @@ internal sealed class Snapshot<T>
     }
 
     private static int ElementBytes(Array array) =>
-        (int)typeof(Unsafe).GetMethod(nameof(Unsafe.SizeOf))!.MakeGenericMethod(array.GetType().GetElementType()!).Invoke(null, null)!; // an array has elements
+        (int)typeof(Unsafe).GetMethod(nameof(Unsafe.SizeOf))!.MakeGenericMethod(array.GetType().GetElementType()!).Invoke(null, null)!; // An array type has an element type.
 
-    /// <summary>The one walk over the graph.</summary>
+    /// <summary>The single traversal of the graph, which records its objects and references.</summary>
     private sealed class Walk(SharingRules rules)
     {
         private readonly Dictionary<object, int> _numbers = new(ReferenceEqualityComparer.Instance);
@@ -95,7 +95,7 @@ internal sealed class Snapshot<T>
 
         public List<int> Slots { get; } = [];
 
-        /// <summary>Number of the copy of something from 1 on; 0 for what the copies share.</summary>
+        /// <summary>Registers an object and returns the one-based number of its copy, or 0 if it is null or shared between copies.</summary>
         public int Add(object? value, string where)
         {
             if (value is null || IsShared(value, where)) return 0;
@@ -111,7 +111,7 @@ internal sealed class Snapshot<T>
             while (_open.TryDequeue(out var next)) Repairs.Add(Visit(next));
             foreach (var spare in _spares)
             {
-                if (_numbers.ContainsKey(spare)) throw new NotSupportedException($"a {spare.GetType()} lies among spares and is in use");
+                if (_numbers.ContainsKey(spare)) throw new NotSupportedException($"a {spare.GetType()} is in an object pool and in use at the same time");
             }
         }
 
@@ -135,7 +135,7 @@ internal sealed class Snapshot<T>
             return (layout.Count == 0 ? null : layout, false, start);
         }
 
-        /// <summary>The array of a stack is copied, what it holds is not.</summary>
+        /// <summary>Registers the backing array of a stack. The array is copied, but the pooled objects in it are shared.</summary>
         private int AddSpares(Array spares)
         {
             Objects.Add(spares);
@@ -146,12 +146,12 @@ internal sealed class Snapshot<T>
 
         private (Layout? Layout, bool IsArrayOfReferences, int Start) VisitArray(Array array, Type type, int start)
         {
-            var element = type.GetElementType()!; // an array has elements
+            var element = type.GetElementType()!; // An array type has an element type.
             if (!element.IsValueType)
             {
                 if (array.Rank != 1)
                 {
-                    foreach (var item in array) if (Add(item, type.ToString()) != 0) throw new NotSupportedException($"a {type} holds {item} of its own");
+                    foreach (var item in array) if (Add(item, type.ToString()) != 0) throw new NotSupportedException($"cannot copy the multidimensional array {type}, because its element {item} is not shared");
                     return (null, false, start);
                 }
                 foreach (var item in array) Slots.Add(item is not null && _spares.Contains(item) ? 0 : Add(item, type.ToString()));
@@ -171,7 +171,7 @@ internal sealed class Snapshot<T>
         {
             if (value is string or Type or Pointer or Array { Length: 0 }) return true;
             if (value is Array { Rank: 1 } array && array is byte[] bytes && bytes.Length >= rules.ScratchBytesMin) return true;
-            if (value is Delegate call) return call.Target is null || IsShared(call.Target, where) || IsStateless(call.Target) ? true : throw new NotSupportedException($"{where} is a call of {call.Target.GetType()}.{call.Method.Name}");
+            if (value is Delegate call) return call.Target is null || IsShared(call.Target, where) || IsStateless(call.Target) ? true : throw new NotSupportedException($"cannot copy {where}: it is a delegate bound to {call.Target.GetType()}.{call.Method.Name}");
             var type = value.GetType();
             return rules.IsShared(type) || type.Name.Contains("Comparer", StringComparison.Ordinal);
         }
@@ -180,7 +180,7 @@ internal sealed class Snapshot<T>
 
         private static bool IsStack(Type type) => type.IsGenericType && type.GetGenericTypeDefinition() == typeof(Stack<>);
 
-        /// <summary>A table by identity would look for the originals in the copy. One that is empty has nothing to look for.</summary>
+        /// <summary>Rejects a non-empty hash table whose keys are hashed by identity, because its copy would still hold the hash codes of the original keys.</summary>
         private static void RefuseIdentityKeys(object value, Type type)
         {
             if (!type.IsGenericType) return;
@@ -188,7 +188,7 @@ internal sealed class Snapshot<T>
             if (definition != typeof(Dictionary<,>) && definition != typeof(HashSet<>)) return;
             var key = type.GetGenericArguments()[0];
             if (key.IsValueType || key == typeof(string)) return;
-            if (key.GetMethod(nameof(GetHashCode), Type.EmptyTypes)!.DeclaringType == typeof(object) && ((IEnumerable)value).Cast<object>().Any()) throw new NotSupportedException($"{type} finds its keys by identity");
+            if (key.GetMethod(nameof(GetHashCode), Type.EmptyTypes)!.DeclaringType == typeof(object) && ((IEnumerable)value).Cast<object>().Any()) throw new NotSupportedException($"cannot copy {type}: its keys are hashed by object identity");
         }
     }
 }

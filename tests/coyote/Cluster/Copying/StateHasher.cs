@@ -7,28 +7,28 @@ using Membership.Links;
 
 namespace Membership.Exploration.Cluster.Copying;
 
-/// <summary>What of a graph is not state, and what is looked at in another way than field by field.</summary>
+/// <summary>Defines which parts of an object graph are excluded from the state hash, and which types have custom hashing.</summary>
 internal sealed class HashingRules
 {
-    /// <summary>Instances of these types say nothing: settings, statistics, spares.</summary>
+    /// <summary>The types that are not hashed, such as settings, statistics and object pools.</summary>
     public required HashSet<Type> Ignored { get; init; }
 
-    /// <summary>Fields that hold scratch, as <c>Type.field</c>.</summary>
+    /// <summary>The scratch fields that are not hashed, in the form <c>Type.field</c>.</summary>
     public required HashSet<string> IgnoredFields { get; init; }
 
-    /// <summary>Types with contents of their own.</summary>
+    /// <summary>Custom hash functions for the types that are not hashed field by field.</summary>
     public required Dictionary<Type, Action<object, StateHasher>> Special { get; init; }
 }
 
-/// <summary>A fingerprint of everything in a graph of objects that decides what happens next; times count relative to now. Two states of one fingerprint go on alike.</summary>
-/// <remarks>Every field is looked at unless a rule leaves it out, so that a field added later is not forgotten. For trees: what is reached twice counts twice.</remarks>
+/// <summary>Hashes all state in an object graph that determines future behavior, with times relative to the current instant. Two states with the same hash are treated as equivalent.</summary>
+/// <remarks>Every field is hashed unless a rule excludes it, so new fields are included automatically. The graph is treated as a tree: an object that is reachable twice is hashed twice.</remarks>
 internal sealed class StateHasher(HashingRules rules)
 {
     private const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
     private const int DepthMax = 40;
-    private static readonly MethodInfo AddNumber = typeof(StateHasher).GetMethod(nameof(Add))!; // it is below
-    private static readonly MethodInfo AddInstant = typeof(StateHasher).GetMethod(nameof(AddTime))!; // it is below
-    private static readonly MethodInfo AddReference = typeof(StateHasher).GetMethod(nameof(AddObject))!; // it is below
+    private static readonly MethodInfo AddNumber = typeof(StateHasher).GetMethod(nameof(Add))!; // The method is declared below.
+    private static readonly MethodInfo AddInstant = typeof(StateHasher).GetMethod(nameof(AddTime))!; // The method is declared below.
+    private static readonly MethodInfo AddReference = typeof(StateHasher).GetMethod(nameof(AddObject))!; // The method is declared below.
 
     private readonly Dictionary<Type, Action<object, StateHasher>> _walks = [];
     private readonly Dictionary<Type, Delegate> _elementWalks = [];
@@ -36,7 +36,7 @@ internal sealed class StateHasher(HashingRules rules)
     private long _now;
     private int _depth;
 
-    /// <summary>Begins anew.</summary>
+    /// <summary>Resets the hasher to start a new hash.</summary>
     public void Begin(Instant now) => (_hash, _now, _depth) = (0x9E3779B97F4A7C15, now.Nanoseconds, 0);
 
     public ulong End() => _hash ^ (_hash >> 32);
@@ -47,7 +47,7 @@ internal sealed class StateHasher(HashingRules rules)
         _hash = (high ^ low) + 0xE7037ED1A0B428DB;
     }
 
-    /// <summary>Relative to now; what is never, always was, or was never set is so at any time.</summary>
+    /// <summary>Hashes a time relative to the current instant. The special values for "never", "in the infinite past" and "not set" are hashed unchanged.</summary>
     public void AddTime(long nanoseconds) => Add(nanoseconds is 0 or long.MaxValue or < 0 ? nanoseconds : nanoseconds - _now);
 
     public void AddBytes(ReadOnlySpan<byte> bytes)
@@ -66,10 +66,10 @@ internal sealed class StateHasher(HashingRules rules)
         }
         var type = value.GetType();
         if (rules.Ignored.Contains(type) || type.Name.Contains("Comparer", StringComparison.Ordinal)) return;
-        if (++_depth > DepthMax) throw new NotSupportedException($"{type} lies deeper than {DepthMax}: a cycle?");
+        if (++_depth > DepthMax) throw new NotSupportedException($"{type} is nested more than {DepthMax} levels deep; the graph may contain a cycle");
         if (rules.Special.TryGetValue(type, out var special)) special(value, this);
         else if (value is string text) AddBytes(MemoryMarshal.AsBytes(text.AsSpan()));
-        else if (value is Array array) AddArray(array, type.GetElementType()!); // an array has elements
+        else if (value is Array array) AddArray(array, type.GetElementType()!); // An array type has an element type.
         else WalkOf(type)(value, this);
         _depth--;
     }
@@ -137,13 +137,13 @@ internal sealed class StateHasher(HashingRules rules)
 
     private static string Plain(Type type) => type.Name.Split('`')[0];
 
-    /// <summary>Loops over arrays whose element type is known at run time only.</summary>
+    /// <summary>Provides loops over arrays whose element type is known only at run time.</summary>
     private static class Loop
     {
         private static readonly ConcurrentDictionary<Type, Action<Array, Delegate, StateHasher>> Known = [];
 
         public static Action<Array, Delegate, StateHasher> Of(Type element) => Known.GetOrAdd(element, static key =>
-            typeof(Loop).GetMethod(nameof(Over), BindingFlags.Static | BindingFlags.NonPublic)!.MakeGenericMethod(key) // it is below
+            typeof(Loop).GetMethod(nameof(Over), BindingFlags.Static | BindingFlags.NonPublic)!.MakeGenericMethod(key) // The method is declared below.
                 .CreateDelegate<Action<Array, Delegate, StateHasher>>());
 
         private static void Over<T>(Array array, Delegate walk, StateHasher hasher)
@@ -154,5 +154,5 @@ internal sealed class StateHasher(HashingRules rules)
     }
 }
 
-/// <summary>Looks at one array element.</summary>
+/// <summary>Adds one array element to the hash.</summary>
 internal delegate void ElementWalk<T>(ref T element, StateHasher hasher);

@@ -9,48 +9,48 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster.Ideal;
 
-/// <summary>What may happen to a cluster besides its own messages and timers. Small numbers: everything is tried.</summary>
+/// <summary>The faults and traffic that may occur in one iteration. Keep the numbers small, because the search is exhaustive.</summary>
 internal sealed record Faults
 {
-    /// <summary>Machines that may die, each at any step.</summary>
+    /// <summary>The number of nodes that may crash, each at any step.</summary>
     public int Crashes { get; init; }
 
-    /// <summary>Cuts of the lowest machine from the others, each at any step; each heals at any step.</summary>
+    /// <summary>How many times the lowest node may be partitioned from the others. A partition can begin and heal at any step.</summary>
     public int Cuts { get; init; }
 
-    /// <summary>Messages of this kind that may be lost, any of them.</summary>
+    /// <summary>The kind of message that may be lost. Any message of this kind is eligible.</summary>
     public DatagramKind Lost { get; init; }
 
-    /// <summary>How many of them.</summary>
+    /// <summary>The number of messages that may be lost.</summary>
     public int Losses { get; init; }
 
-    /// <summary>Timers that may fire while messages are under way.</summary>
+    /// <summary>The number of timers that may fire while messages are still in flight.</summary>
     public int EarlyTimers { get; init; }
 
-    /// <summary>Messages that the lowest and the highest machine each send.</summary>
+    /// <summary>The number of messages that the lowest and the highest node each send.</summary>
     public int Messages { get; init; }
 
-    /// <summary>As a promise states it.</summary>
-    public string Text => $"{Crashes} crashes, {Cuts} cuts, {(Losses == 0 ? "nothing" : $"{Losses} {Describe.EnumName(Lost)} messages")} lost, {EarlyTimers} timers before what is under way, {2 * Messages} messages";
+    /// <summary>The fault budget as text, for the suite's description.</summary>
+    public string Text => $"{Crashes} crashes, {Cuts} partitions, {(Losses == 0 ? "nothing" : $"{Losses} {Describe.EnumName(Lost)} messages")} lost, {EarlyTimers} timers that fire early, {2 * Messages} messages";
 }
 
-/// <summary>Two or three nodes over ideal links: each pair of machines has a line that keeps its order, and every change of what can be reached is told, at any later step.</summary>
+/// <summary>A model of two or three nodes over ideal links. Each pair of nodes has a FIFO channel, and every change in reachability is reported at some later step.</summary>
 /// <remarks>
-/// Small enough to try everything within bounds. A step is: the first message of a line arrives, a machine learns that it reaches another or does not, time
-/// passes to the earliest timer, or a fault. Time passes only when nothing is under way, but for <see cref="Faults.EarlyTimers"/>.
+/// The model is small enough for a bounded exhaustive search. In one step, the first message of a channel arrives, a node learns that a peer is reachable or unreachable,
+/// time advances to the earliest timer, or a fault occurs. Time advances only when nothing is in flight, except for <see cref="Faults.EarlyTimers"/>.
 /// </remarks>
 internal sealed class IdealCluster
 {
-    /// <summary>Bytes of the largest packet.</summary>
+    /// <summary>The maximum packet size in bytes.</summary>
     public const int FrameBytes = 1200;
 
-    /// <summary>Longer than any run that converges.</summary>
+    /// <summary>The step limit, which is higher than the length of any run that converges.</summary>
     private const int StepsMax = 600;
 
-    /// <summary>Rounds of a token that brings no news, after which time passes although it is under way.</summary>
+    /// <summary>The number of idle token rotations after which time may advance although the token is still in flight.</summary>
     private const int RoundsMax = 5;
 
-    /// <summary>Packets of the ring are numbered from here on among datagrams.</summary>
+    /// <summary>The offset of the ring's packet kinds within the numbering of datagram kinds.</summary>
     private const int FirstOfRing = 100;
 
     private const int EndId = 1, TimeId = 2, CrashId = 10, CutId = 20, HealId = 21, LineId = 100, LoseId = 200, NewsId = 300;
@@ -76,7 +76,7 @@ internal sealed class IdealCluster
         _nodes = [.. Enumerable.Range(0, nodes).Select(position => new IdealNode(this, position))];
     }
 
-    /// <summary>Bytes of the ring, or whom the sender's links reach.</summary>
+    /// <summary>A message in a channel: either a ring packet (Bytes) or a connectivity report (Row), which lists the nodes that the sender can reach.</summary>
     private readonly record struct Packet(byte[] Bytes, IncarnationId Boot, NodeSet? Row)
     {
         public PacketKind Kind => Row is null ? (PacketKind)Bytes[0] : default;
@@ -94,7 +94,7 @@ internal sealed class IdealCluster
 
     private static Faults Nothing { get; } = new();
 
-    /// <summary>Everybody starts and learns of everybody.</summary>
+    /// <summary>Starts all nodes and queues a notification for each that all its peers are reachable.</summary>
     public void StartAll()
     {
         foreach (var node in _nodes) node.Start(_totem with { Self = Nodes[node.Position] }, _quorum with { Self = Nodes[node.Position] });
@@ -105,7 +105,7 @@ internal sealed class IdealCluster
         }
     }
 
-    /// <summary>Runs in order until all are in one view.</summary>
+    /// <summary>Runs the default schedule until all nodes are in one view.</summary>
     public void Form()
     {
         StartAll();
@@ -118,7 +118,7 @@ internal sealed class IdealCluster
         if (!_isCut[from.Position, to] && _nodes[to].IsUp) _lines[Line(from.Position, to)].Enqueue(new Packet(packet.ToArray(), from.Boot, null));
     }
 
-    /// <summary>A node's links tell its peers whom they reach.</summary>
+    /// <summary>Sends a node's connectivity report to the peers that it can reach.</summary>
     public void SendRow(IdealNode from, NodeSet reached)
     {
         foreach (var to in reached.Without(from.Position))
@@ -137,7 +137,7 @@ internal sealed class IdealCluster
 
     private Action<string>? _told;
 
-    /// <summary>Everything that can happen, one after the other, until nothing is owed and no fault is left, or the explorer has seen the rest before.</summary>
+    /// <summary>Runs one iteration. It ends when the cluster is idle and the explorer injects no further fault, or when the explorer reaches a state that it has already seen.</summary>
     public void Explore(IExploration exploration, Faults faults, StateHasher hasher)
     {
         if (exploration.IsTold) _told = exploration.Tell;
@@ -154,9 +154,9 @@ internal sealed class IdealCluster
         Span<int> places = stackalloc int[IdsMax];
         for (_steps = 0; ; _steps++)
         {
-            exploration.Assert(_steps < StepsMax, $"I14: after {StepsMax} steps the machines that reach each other are not in one view");
+            exploration.Assert(_steps < StepsMax, $"I14: the nodes that can reach each other have not formed one view after {StepsMax} steps");
             var count = Enabled(faults, left, ids, places);
-            exploration.Assert(count > 0, "the model is stuck: nothing can happen, and it is not at rest");
+            exploration.Assert(count > 0, "the model is deadlocked: no step is enabled, but the cluster has not converged");
             var chosen = count == 1 ? ids[0] : ids[exploration.PickNext(ids[..count], places[..count])];
             if (chosen == EndId) break;
             try
@@ -173,7 +173,7 @@ internal sealed class IdealCluster
         JudgeEnd(exploration);
     }
 
-    /// <summary>Whoever got here is at rest: what a bound or a known state cuts off never comes back from the explorer. So nothing that is owed may be missing.</summary>
+    /// <summary>Runs the checks on the complete history, which require that no delivery is outstanding. Only converged iterations get here, because the explorer aborts those that hit a bound or a known state.</summary>
     private void JudgeEnd(IExploration exploration)
     {
         List<int> up = [];
@@ -187,7 +187,7 @@ internal sealed class IdealCluster
         if (History.Violations.Count > 0) exploration.Assert(false, $"{History.Violations[0].Id}: {History.Violations[0].Sentence}");
     }
 
-    /// <summary>What is left of the faults.</summary>
+    /// <summary>The unused part of the fault budget.</summary>
     private sealed class Left
     {
         public int Crashes { get; set; }
@@ -201,7 +201,7 @@ internal sealed class IdealCluster
         public bool IsCutNow { get; set; }
     }
 
-    /// <summary>Messages and news first, in the order of machines; then time; then faults: the first is what happens when nobody interferes.</summary>
+    /// <summary>Lists the enabled steps and returns their count. Messages and notifications come first, in node order, then time, then faults. The first entry is the default, fault-free choice.</summary>
     private int Enabled(Faults faults, Left left, Span<int> ids, Span<int> places)
     {
         var count = 0;
@@ -284,14 +284,14 @@ internal sealed class IdealCluster
         {
             if (node.Ring is not { } ring) continue;
             if (ring.NextDeadline < earliest) earliest = ring.NextDeadline;
-            if (node.Quorum!.NextDeadline < earliest) earliest = node.Quorum.NextDeadline; // both or none
+            if (node.Quorum!.NextDeadline < earliest) earliest = node.Quorum.NextDeadline; // Ring and Quorum are null together.
         }
         if (earliest == Instant.Never) return;
         _tokensInTurn = 0;
         if (earliest > Now) Now = earliest;
         foreach (var node in _nodes)
         {
-            if (node.Ring is not { } ring || (ring.NextDeadline > Now && node.Quorum!.NextDeadline > Now)) continue; // both or none
+            if (node.Ring is not { } ring || (ring.NextDeadline > Now && node.Quorum!.NextDeadline > Now)) continue; // Ring and Quorum are null together.
             node.Tick();
             return;
         }
@@ -337,7 +337,7 @@ internal sealed class IdealCluster
 
     private int Line(int from, int to) => (from * _nodes.Length) + to;
 
-    /// <summary>Nothing is under way, or only a token that has gone round and round: then time passes.</summary>
+    /// <summary>Returns whether time may advance: nothing is in flight, or only a token that has completed several idle rotations.</summary>
     private bool IsQuiet()
     {
         foreach (var news in _news) if (news.Count > 0) return false;
@@ -350,7 +350,7 @@ internal sealed class IdealCluster
         return packets == 0 || (packets == 1 && _tokensInTurn >= RoundsMax * _nodes.Length);
     }
 
-    /// <summary>All of a side that are up are in one view of exactly them, have delivered the same in it, and have nothing to say: a lost token leaves silence too, but no rest.</summary>
+    /// <summary>Returns whether the running nodes of a partition share a view of exactly those nodes, have delivered equally many messages in it, and have nothing outstanding. Empty channels alone prove nothing, because the token may have been lost.</summary>
     private bool IsTogether(NodeSet side)
     {
         IdealNode? first = null;
@@ -361,9 +361,9 @@ internal sealed class IdealCluster
             if (!node.IsUp) continue;
             up++;
             first ??= node;
-            if (!IsIdle(node) || node.View!.Id != first.View!.Id || node.DeliveredInView != first.DeliveredInView) return false; // idle: in a view
+            if (!IsIdle(node) || node.View!.Id != first.View!.Id || node.DeliveredInView != first.DeliveredInView) return false; // An idle node has a view.
         }
-        return first is null || first.View!.Members.Count == up; // idle: in a view
+        return first is null || first.View!.Members.Count == up; // An idle node has a view.
     }
 
     private static bool IsIdle(IdealNode node) => node is { View: not null, Owed: 0, Ring: { State: TotemState.Operational, QueuedMessages: 0 }, Quorum.State.IsSynchronizing: false };

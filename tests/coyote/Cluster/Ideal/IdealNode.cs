@@ -7,7 +7,7 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster.Ideal;
 
-/// <summary>Ring and quorum of one node over links that are told what they see: no sealing, no heartbeats, nothing but the protocol.</summary>
+/// <summary>The ring and quorum cores of one node, without the link layer. The model reports reachability directly, so there is no encryption and there are no heartbeats.</summary>
 internal sealed class IdealNode : ITotemEffects, IQuorumEffects
 {
     private readonly IdealCluster _cluster;
@@ -28,27 +28,27 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
 
     public int Incarnation { get; private set; } = -1;
 
-    /// <summary>The last regular view of this process.</summary>
+    /// <summary>The last regular view that this incarnation installed.</summary>
     public View? View { get; private set; }
 
-    /// <summary>Folds views and deliveries of this process in their order: what the history is judged by is part of the state.</summary>
+    /// <summary>A running hash of this incarnation's views and deliveries, in order. It is part of the state, because the history checks depend on those events.</summary>
     public ulong Seen { get; private set; }
 
-    /// <summary>Folds what was submitted: a queue is known by it and by its counters.</summary>
+    /// <summary>A running hash of the submitted payloads. Together with the send queue's counters, it identifies the queue's content.</summary>
     public ulong Submitted { get; private set; }
 
-    /// <summary>Messages accepted from it, its quorum's too, that it has neither delivered nor been told to be lost.</summary>
+    /// <summary>The number of this node's accepted messages, including quorum messages, that it has neither delivered nor reported as failed.</summary>
     public int Owed { get; private set; }
 
-    /// <summary>Messages delivered in <see cref="View"/>.</summary>
+    /// <summary>The number of messages delivered in <see cref="View"/>.</summary>
     public int DeliveredInView { get; private set; }
 
-    /// <summary>Highest ring sequence reserved on its disk.</summary>
+    /// <summary>The highest ring sequence number reserved on this node's disk.</summary>
     public ulong Reserved { get; private set; }
 
     public QuorumRecord? Record { get; private set; }
 
-    /// <summary>Whom its links reach, itself included.</summary>
+    /// <summary>The nodes that this node can reach, including itself.</summary>
     public NodeSet Reached { get; private set; }
 
     public bool IsUp => Ring is not null;
@@ -75,20 +75,20 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
 
     public void Tick()
     {
-        Ring!.OnTick(_cluster.Now, this); // it is up
-        Quorum!.OnTick(_cluster.Now, this); // it is up
+        Ring!.OnTick(_cluster.Now, this); // The node is running.
+        Quorum!.OnTick(_cluster.Now, this); // The node is running.
         Drain();
     }
 
     public void Receive(int from, IncarnationId boot, ReadOnlySpan<byte> packet)
     {
-        Ring!.OnPacket(_cluster.Now, _cluster.Nodes[from], boot, packet, this); // it is up
+        Ring!.OnPacket(_cluster.Now, _cluster.Nodes[from], boot, packet, this); // The node is running.
         Drain();
     }
 
     public void Learn(int peer, IncarnationId boot, bool isReachable)
     {
-        Ring!.OnPeer(_cluster.Now, _cluster.Nodes[peer], boot, isReachable ? PeerState.Reachable : PeerState.Dead, isReachable ? PeerReason.Handshake : PeerReason.Silent, this); // it is up
+        Ring!.OnPeer(_cluster.Now, _cluster.Nodes[peer], boot, isReachable ? PeerState.Reachable : PeerState.Dead, isReachable ? PeerReason.Handshake : PeerReason.Silent, this); // The node is running.
         Reached = isReachable ? Reached.With(peer) : Reached.Without(peer);
         _cluster.SendRow(this, Reached);
         Drain();
@@ -96,7 +96,7 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
 
     public void LearnRow(int peer, IncarnationId boot, NodeSet reached)
     {
-        Ring!.OnRow(_cluster.Now, _cluster.Nodes[peer], boot, reached, this); // it is up
+        Ring!.OnRow(_cluster.Now, _cluster.Nodes[peer], boot, reached, this); // The node is running.
         Drain();
     }
 
@@ -112,7 +112,7 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
         Drain();
     }
 
-    /// <summary>What quorum said while it was called goes out, as the node's wiring does it.</summary>
+    /// <summary>Lets the ring send the messages that the quorum core submitted during the last call, as the real node does.</summary>
     private void Drain()
     {
         _isTouched = true;
@@ -139,7 +139,7 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
         Seen = KeyedHashCipherSuite.Fold(Seen ^ delivery.Seq.Value ^ (delivery.Counter << 20) ^ ((ulong)delivery.Sender.Value << 40), payload);
         DeliveredInView++;
         if (delivery.Sender == _cluster.Nodes[Position]) Owed--;
-        if (delivery.Service == ServiceId.Quorum) Quorum!.OnMessage(_cluster.Now, delivery, payload, this); // it is up
+        if (delivery.Service == ServiceId.Quorum) Quorum!.OnMessage(_cluster.Now, delivery, payload, this); // The node is running.
         else _cluster.History.Delivered(Incarnation, _cluster.Now.Nanoseconds, delivery, KeyedHashCipherSuite.Fold(0, payload), payload.Length);
     }
 
@@ -148,10 +148,10 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
         Seen = KeyedHashCipherSuite.Fold(Seen ^ view.Id.Ring.Sequence ^ (view.Id.OldRing.Sequence << 32), []);
         _cluster.History.Installed(Incarnation, _cluster.Now.Nanoseconds, view.Id, view.Members);
         if (!view.Transitional) (View, DeliveredInView) = (view, 0);
-        Quorum!.OnView(_cluster.Now, view, this); // it is up
+        Quorum!.OnView(_cluster.Now, view, this); // The node is running.
     }
 
-    void ITotemEffects.RingConfirmed(RingId ring, Instant since) => Quorum!.OnRingConfirmed(ring, since); // it is up
+    void ITotemEffects.RingConfirmed(RingId ring, Instant since) => Quorum!.OnRingConfirmed(ring, since); // The node is running.
 
     void ITotemEffects.Failed(ulong counter)
     {
@@ -159,7 +159,7 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
         _cluster.History.Failed(Incarnation, _cluster.Now.Nanoseconds, counter);
     }
 
-    /// <summary>A reservation is durable.</summary>
+    /// <summary>Notifies the ring that a reservation of ring sequence numbers has been persisted.</summary>
     public void OnReserved(ulong upTo)
     {
         Ring?.OnReserved(_cluster.Now, upTo, this);
@@ -194,7 +194,7 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
 
     void IQuorumEffects.Submit(ReadOnlySpan<byte> payload)
     {
-        if (Ring!.Submit(payload, DeliveryLevel.Agreed, ServiceId.Quorum).Status == SubmitStatus.Accepted) Owed++; // it is up
+        if (Ring!.Submit(payload, DeliveryLevel.Agreed, ServiceId.Quorum).Status == SubmitStatus.Accepted) Owed++; // The node is running.
         Submitted = KeyedHashCipherSuite.Fold(Submitted, payload);
         _hasSubmitted = true;
     }
@@ -211,10 +211,10 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
     {
     }
 
-    /// <summary>Of everything that decides what this node does next, as of the last <see cref="Refresh"/>.</summary>
+    /// <summary>The hash of all state that determines this node's future behavior, as of the last <see cref="Refresh"/>.</summary>
     public ulong StateHash { get; private set; }
 
-    /// <summary>Looks at the node again, if it was touched or time has passed since.</summary>
+    /// <summary>Recomputes <see cref="StateHash"/> if the node has handled an input or time has advanced since the last computation.</summary>
     public void Refresh(StateHasher hasher)
     {
         if (!_isTouched && _hashedAt == _cluster.Now) return;

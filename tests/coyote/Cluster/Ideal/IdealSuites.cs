@@ -8,10 +8,10 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster.Ideal;
 
-/// <summary>Small models of the ring and of quorum of which everything is tried, within the bounds that each states.</summary>
+/// <summary>Small models of the ring and quorum protocols, each searched exhaustively within its stated bounds.</summary>
 public sealed class IdealSuites : ISuites
 {
-    private const string Always = "I7 to I14, I16 to I30 in every order of all messages, news and timers";
+    private const string Always = "I7 to I14 and I16 to I30 hold for every order of messages, reachability notifications and timers";
 
     /// <inheritdoc/>
     public IEnumerable<Suite> All =>
@@ -32,7 +32,7 @@ public sealed class IdealSuites : ISuites
         Of("ideal-loss-data-3", 3, isFormed: true, new Faults { Lost = DatagramKind.Data, Losses = 2, Messages = 1 }),
     ];
 
-    /// <summary>Departures from the order of the machines that runs of three nodes may have, one for each place that a choice is put back; two nodes have any number.</summary>
+    /// <summary>The delay bound for three-node models: how far a schedule may deviate from the default order, counting one for each alternative that a choice skips. Two-node models have no bound.</summary>
     private static readonly int DelaysOfThree = Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_DEPTH") == "deep" ? 4 : 3;
 
     private const long IterationsMax = 200_000;
@@ -43,7 +43,7 @@ public sealed class IdealSuites : ISuites
         return new Suite
         {
             Name = name,
-            Promise = $"{Always}, with {faults.Text}. In the end: one view of all that run.",
+            Promise = $"{Always}, with {faults.Text}. Eventually: all running nodes are in one view.",
             Strategies = nodes == 2 ? "dfs" : $"dfs{DelaysOfThree}",
             ExhaustedWithin = IterationsMax,
             Explore = exploration =>
@@ -76,9 +76,9 @@ public sealed class IdealSuites : ISuites
         Ignored = [typeof(NodeTable), typeof(TotemOptions), typeof(QuorumOptions), typeof(VoterSet), typeof(ClusterConfigurationState), typeof(TotemCounters), typeof(FramePool), typeof(Cliques), typeof(ConnectivityMatrix), typeof(QuorumLease)],
         IgnoredFields =
         [
-            "TimerTable._earliest", "TimerTable._isStale", "TotemNode._packet", "TotemNode._incoming", "TotemNode._received", "TotemNode._receivedCommit",
-            "List._version", "Queue._version", "SortedSet.version", "SortedDictionary._keys", "SortedDictionary._values", "QuorumNode.<Malformed>k__BackingField",
-            "TotemNode._passedAt", "QuorumNode._confirmed", "QuorumNode._confirmedSince", "QuorumNode._cameWhole", "QuorumNode._carried", // decide no more than what a lease says
+            "TimerTable._earliest", "TimerTable._isStale", "TotemNode._packet", "TotemNode._incoming", "TotemNode._receivedJoin", "TotemNode._receivedCommit",
+            "List._version", "Queue._version", "SortedSet.version", "SortedDictionary._keys", "SortedDictionary._values", "QuorumNode.<MalformedCount>k__BackingField",
+            "TotemNode._passedAt", "QuorumNode._confirmedRing", "QuorumNode._confirmedSince", "QuorumNode._allMembersContinued", "QuorumNode._carriedExclusiveFrom", // These affect only the lease times.
         ],
         Special = new()
         {

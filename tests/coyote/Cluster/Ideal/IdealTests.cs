@@ -4,10 +4,10 @@ using Xunit;
 
 namespace Membership.Exploration.Cluster.Ideal;
 
-/// <summary>The small models: everything within their bounds is tried.</summary>
+/// <summary>Tests the exhaustive search of the small models, and the state hashing and copying that it relies on.</summary>
 public class IdealTests
 {
-    /// <summary>A number that falls says that the search has lost something; after a change of the protocol the new one belongs here.</summary>
+    /// <summary>Pins the number of schedules, because a drop can mean that the search has lost coverage. Update the numbers after a protocol change.</summary>
     [Theory]
     [InlineData("ideal-formation-2", 1260)]
     [InlineData("ideal-crash-2", 435)]

@@ -3,15 +3,15 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster.Suites;
 
-/// <summary>Clients that come, go, stop and vanish while views change; keys that are exchanged under them.</summary>
+/// <summary>Suites in which clients join, leave, stall and disappear during view changes, and suites that rotate the cluster key under traffic.</summary>
 internal static class Clients
 {
-    private const string Groups = "I33 to I40: every member sees one sequence of changes and messages, reasons are true, nobody is a member who did not ask for it, every sender hears of its messages";
+    private const string Groups = "I33 to I40: all group members see the same sequence of changes and messages, the reported reasons are correct, only clients that joined are members, and every sender learns the outcome of its messages";
 
     public static IEnumerable<ClusterSuite> All =>
     [
         new ClusterSuite(
-            "sessions", Groups, "the same groups with the members that asked to be in them, everywhere", new Template { Options = Template.Options3 },
+            "sessions", Groups, "all nodes agree on the groups, whose members are the clients that joined", new Template { Options = Template.Options3 },
             play =>
             {
                 Sessions(play, 10);
@@ -19,7 +19,7 @@ internal static class Clients
                 play.Settle();
             }),
         new ClusterSuite(
-            "sessions-across-views", Groups, "the same groups with the members that asked to be in them, everywhere", new Template { Options = Template.Options3 },
+            "sessions-across-views", Groups, "all nodes agree on the groups, whose members are the clients that joined", new Template { Options = Template.Options3 },
             play =>
             {
                 Sessions(play, 8);
@@ -29,7 +29,7 @@ internal static class Clients
                 play.Settle();
             }),
         new ClusterSuite(
-            "slow-and-vanishing-clients", Groups + "; a machine that is busy with its clients and one whose clients die take nobody with them", "the same groups with the members that asked to be in them, everywhere",
+            "slow-and-vanishing-clients", Groups + "; a node that is slowed down by its clients, or whose clients die, does not disrupt other nodes", "all nodes agree on the groups, whose members are the clients that joined",
             new Template { Options = Template.Options3 },
             play =>
             {
@@ -50,7 +50,7 @@ internal static class Clients
                 if (!isCut) play.CheckStayed(view, $"node {slow.Id} was busy and its clients died");
             }),
         new ClusterSuite(
-            "key-rotation", "I15: keys are exchanged machine by machine, each step everywhere before the next, without a view change and without a lost message", "one view of all three", new Template { Options = Template.Options3 },
+            "key-rotation", "I15: a key rotation, with each phase completed on all nodes before the next, causes no view change and loses no message", "all three nodes are in one view", new Template { Options = Template.Options3 },
             play =>
             {
                 var view = play.Hosts[0].View;
@@ -58,10 +58,10 @@ internal static class Clients
                 play.Traffic(6);
                 play.Explore(90);
                 play.Settle();
-                play.CheckStayed(view, "keys were exchanged");
+                play.CheckStayed(view, "the cluster key was rotated");
             }),
         new ClusterSuite(
-            "key-rotation-and-crash", "I7 to I25, I29: as without rotation, whoever dies or is cut off between its steps", "one view of all three", new Template { Options = Template.Options3 },
+            "key-rotation-and-crash", "I7 to I25 and I29 also hold during a key rotation, whichever node crashes or is partitioned between its phases", "all three nodes are in one view", new Template { Options = Template.Options3 },
             play =>
             {
                 RotateKeys(play);
@@ -106,7 +106,7 @@ internal static class Clients
         [(2, true)],
     ];
 
-    /// <summary>As the manual says: the new key is accepted everywhere, then used everywhere, then the old one goes.</summary>
+    /// <summary>Offers the phases of a key rotation in the documented order: all nodes accept the new key, then all activate it, then all remove the old key.</summary>
     private static void RotateKeys(Play play)
     {
         var step = 0;
@@ -129,7 +129,7 @@ internal static class Clients
         }
     }
 
-    /// <summary>The operator does not stop half way.</summary>
+    /// <summary>Completes an unfinished key rotation, as an operator would.</summary>
     private static void FinishRotation(Play play)
     {
         foreach (var keys in KeySteps)

@@ -3,18 +3,18 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster.Suites;
 
-/// <summary>Processes that die, sleep, leave, at every step of the protocol.</summary>
+/// <summary>Suites in which daemons crash, pause or shut down cleanly at any step of the protocol.</summary>
 internal static class Crashes
 {
-    private const string Together = "I22, I23, I25, I28: those who go on together delivered the same, and what was safe anywhere is everywhere";
+    private const string Together = "I22, I23, I25, I28: nodes that move to the next view together have delivered the same messages, and a message delivered as safe on any node reaches all members";
 
-    /// <summary>What the profile lan survives without a view change, nanoseconds (docs: timing).</summary>
+    /// <summary>The longest pause that the lan timing profile tolerates without a view change, in nanoseconds. See the documentation on timing.</summary>
     private const long PauseSurvived = 300_000_000;
 
     public static IEnumerable<ClusterSuite> All =>
     [
         new ClusterSuite(
-            "crash", Together, "one view of all three once it runs again", new Template { Options = Template.Options3 },
+            "crash", Together, "all three nodes are in one view after the crashed node restarts", new Template { Options = Template.Options3 },
             play =>
             {
                 play.Traffic(6);
@@ -23,7 +23,7 @@ internal static class Crashes
                 play.Settle();
             }),
         new ClusterSuite(
-            "crash-while-forming", Together + "; a recovery that a second crash ends loses nothing of the first", "one view of all four once they run again", new Template { Options = Template.Of(4) },
+            "crash-while-forming", Together + "; a second crash that interrupts the recovery from the first loses no messages", "all four nodes are in one view after the crashed nodes restart", new Template { Options = Template.Of(4) },
             play =>
             {
                 play.Traffic(6, 30);
@@ -33,8 +33,8 @@ internal static class Crashes
                 play.Settle();
             }),
         new ClusterSuite(
-            "crash-while-synchronising", "I32, I33, I36: an exchange of lists or reports that a crash cuts off leaves neither members nor votes behind",
-            "one view of all three with the same groups", new Template { Options = Template.Options3, Prepare = world => Formation.BeginMerge(world, 2) },
+            "crash-while-synchronising", "I32, I33, I36: a crash during the exchange of group lists or quorum reports leaves no stale members or votes",
+            "all three nodes are in one view and agree on the groups", new Template { Options = Template.Options3, Prepare = world => Formation.BeginMerge(world, 2) },
             play =>
             {
                 play.Traffic(4);
@@ -44,8 +44,8 @@ internal static class Crashes
                 play.Settle();
             }),
         new ClusterSuite(
-            "join-and-die", "I33, I34, I37: a machine that joins and dies while states are exchanged is a member everywhere or nowhere, and leaves no ghost",
-            "one view of all four with the same groups", new Template { Options = Template.Of(4), Absent = 1 },
+            "join-and-die", "I33, I34, I37: a node that joins and crashes during the state exchange is a member on all nodes or on none, and leaves no stale group member",
+            "all four nodes are in one view and agree on the groups", new Template { Options = Template.Of(4), Absent = 1 },
             play =>
             {
                 var late = play.Hosts[^1];
@@ -57,7 +57,7 @@ internal static class Crashes
                 play.Settle();
             }),
         new ClusterSuite(
-            "pause", "D15, I15: a machine that sleeps for half of link_down at most stays, one that sleeps longer than it delivers nothing of its old view", "one view of all three", new Template { Options = Template.Options3 },
+            "pause", "D15, I15: a node that pauses for at most half of link_down stays in the view, and one that pauses for longer than link_down delivers nothing more from its old view", "all three nodes are in one view", new Template { Options = Template.Options3 },
             play =>
             {
                 var view = play.Hosts[0].View;
@@ -68,10 +68,10 @@ internal static class Crashes
                 play.LetTimePass(1);
                 play.Explore(80);
                 play.Settle();
-                if (length <= PauseSurvived) play.CheckStayed(view, $"node {sleeper.Id} slept for {length / 1_000_000} ms");
+                if (length <= PauseSurvived) play.CheckStayed(view, $"node {sleeper.Id} paused for {length / 1_000_000} ms");
             }),
         new ClusterSuite(
-            "slow-machine", "I16 to I25: a machine that needs up to 50 ms for every batch holds the others up and confuses nobody", "one view of all three", new Template { Options = Template.Options3 },
+            "slow-machine", "I16 to I25: a node that takes up to 50 ms per batch delays the others but breaks no ordering guarantee", "all three nodes are in one view", new Template { Options = Template.Options3 },
             play =>
             {
                 var slow = play.ChooseHost();
@@ -84,7 +84,7 @@ internal static class Crashes
                 play.Settle();
             }),
         new ClusterSuite(
-            "leave-and-crash", Together + "; a clean leave that races with a crash loses nothing that was accepted by those that stay", "one view of all three once they run again", new Template { Options = Template.Options3 },
+            "leave-and-crash", Together + "; a clean shutdown that races with a crash loses no message that the remaining nodes accepted", "all three nodes are in one view after they restart", new Template { Options = Template.Options3 },
             play =>
             {
                 var leaver = play.ChooseHost();
@@ -97,7 +97,7 @@ internal static class Crashes
                 play.Settle();
             }),
         new ClusterSuite(
-            "all-leave", "I22, I24: machines that all leave, in any order, lose nothing they accepted", "one view of all three once their service manager has started them again", new Template { Options = Template.Options3 },
+            "all-leave", "I22, I24: no accepted message is lost when all nodes shut down cleanly, in any order", "all three nodes are in one view after the service manager restarts them", new Template { Options = Template.Options3 },
             play =>
             {
                 play.Traffic(5, 20);

@@ -4,15 +4,15 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster.Suites;
 
-/// <summary>What suites have in common: traffic, crashes, cuts. Few faults per iteration: a rare order of few things finds more than a storm.</summary>
+/// <summary>Building blocks shared by the suites: traffic, crashes and partitions. Use few faults per iteration, because rare orderings of a few faults find more bugs than many faults at once.</summary>
 internal static class Deeds
 {
-    /// <summary>Steps that most suites explore before the end.</summary>
+    /// <summary>The default number of explored steps over which a suite's actions are spread.</summary>
     public const int Steps = 60;
 
     private const int LargeBytes = 5000;
 
-    /// <summary>So many messages of any kind, from any machine, at any time.</summary>
+    /// <summary>Offers the given number of messages. The explorer chooses the kind, the sender and the step of each.</summary>
     public static void Traffic(this Play play, int messages, int steps = Steps)
     {
         for (var i = 0; i < messages; i++)
@@ -35,7 +35,7 @@ internal static class Deeds
         }
     }
 
-    /// <summary>One machine dies at any time, with or without its neighbours being told, and comes back later.</summary>
+    /// <summary>Offers the crash of one node at any step, with or without a tripwire hint to its neighbors, and its later restart.</summary>
     public static void CrashAndReturn(this Play play, int steps = Steps, Func<bool>? when = null, [CallerArgumentExpression(nameof(when))] string? whenText = null)
     {
         var host = play.ChooseHost();
@@ -47,7 +47,7 @@ internal static class Deeds
         play.Offer(host.Position, () => Return(play, host), from + play.Choose(steps / 2), () => isDown && !host.IsRunning, "return");
     }
 
-    /// <summary>A process starts again, and its first session joins the group again.</summary>
+    /// <summary>Restarts a node's daemon and lets its first session rejoin the group.</summary>
     public static void Return(Play play, Host host)
     {
         host.Start(hasDisk: true);
@@ -55,7 +55,7 @@ internal static class Deeds
         if (play.Choose()) play.SendToGroups(host, DeliveryLevel.Agreed);
     }
 
-    /// <summary>The network is cut into these sides and heals, so many times, at any step.</summary>
+    /// <summary>Offers a network partition and its healing, each at any step, repeated the given number of times.</summary>
     public static void CutAndHeal(this Play play, int times, params int[] sides)
     {
         var done = 0;
@@ -77,7 +77,7 @@ internal static class Deeds
         }
     }
 
-    /// <summary>Time passes in order and nobody chooses anything: what was begun (a cut, a death) is noticed. So many times, at any step.</summary>
+    /// <summary>Offers time jumps at any step. During a jump, events run in time order without choices, so that the nodes detect an earlier partition or crash.</summary>
     public static void LetTimePass(this Play play, int times, int steps = Steps)
     {
         for (var i = 0; i < times; i++)
@@ -87,17 +87,17 @@ internal static class Deeds
         }
     }
 
-    /// <summary>Below link_down, just above it, beyond the token's timeout, beyond that and the consensus.</summary>
+    /// <summary>The lengths of a time jump in nanoseconds: below link_down, just above link_down, above the token timeout, and above the token plus consensus timeouts.</summary>
     private static readonly long[] Lengths = [300_000_000, 650_000_000, 1_050_000_000, 2_300_000_000];
 
-    /// <summary>From a moment to more than a lease (0.9 s) and the wait for a clear view (1.08 s); a silent machine is gone after 0.6 s.</summary>
+    /// <summary>Waiting times in nanoseconds, from 10 ms to more than a lease (0.9 s) plus the wait for earlier leases to expire (1.08 s). A silent node is declared dead after 0.6 s.</summary>
     private static readonly long[] LeaseLengths =
         [10_000_000, 100_000_000, 200_000_000, 300_000_000, 400_000_000, 500_000_000, 600_000_000, 700_000_000, 800_000_000, 950_000_000, 1_100_000_000, 2_300_000_000];
 
-    /// <summary>Time passes in order, up to more than what was held when it began can last.</summary>
+    /// <summary>Advances time by a duration that the explorer chooses. The longest outlasts any lease that was held at the start.</summary>
     public static void Wait(this Play play) => play.Pass(LeaseLengths[play.Choose(LeaseLengths.Length)]);
 
-    /// <summary>Happens at one of so many steps that are explored, or at their end.</summary>
+    /// <summary>Explores the given number of steps and runs an action at one of them, or at the end if the explorer did not choose it.</summary>
     public static void Within(this Play play, int steps, int place, Action deed, [CallerArgumentExpression(nameof(deed))] string name = "")
     {
         var isDone = false;
@@ -112,7 +112,7 @@ internal static class Deeds
         }
     }
 
-    /// <summary>One machine is alone from now on, whoever was before.</summary>
+    /// <summary>Partitions one node from all others, replacing any previous partition.</summary>
     public static void Isolate(this Play play, Host alone)
     {
         var sides = new int[play.Hosts.Count];
@@ -120,7 +120,7 @@ internal static class Deeds
         play.Split(sides);
     }
 
-    /// <summary>The sides with the machines in a drawn order: who is on which side is a choice too.</summary>
+    /// <summary>Shuffles the array in place and returns it, so that the explorer also chooses which node is in which partition.</summary>
     public static int[] Shuffled(this Play play, params int[] sides)
     {
         for (var i = sides.Length - 1; i > 0; i--)
@@ -131,13 +131,13 @@ internal static class Deeds
         return sides;
     }
 
-    /// <summary>I15: nothing that happened was a reason for another view.</summary>
+    /// <summary>Checks that every node is still in the given view, because nothing that happened justified a view change (I15).</summary>
     public static void CheckStayed(this Play play, View? view, string happened)
     {
-        foreach (var host in play.Hosts) play.Assert(host.View?.Id == view?.Id, $"I15: node {host.Id} went from {view?.Id} to {host.View?.Id}, though no more happened than that {happened}");
+        foreach (var host in play.Hosts) play.Assert(host.View?.Id == view?.Id, $"I15: node {host.Id} changed from view {view?.Id} to {host.View?.Id}, although the only event was that {happened}");
     }
 
-    /// <summary>A datagram of a kind is lost, at most twice.</summary>
+    /// <summary>Plans the loss of one or two datagrams of a kind, chosen from the next <paramref name="among"/> such datagrams.</summary>
     public static void LoseSome(this Play play, DatagramKind kind, int among)
     {
         for (var i = play.Choose(2); i < 2; i++) play.Lose(kind, play.Choose(among));

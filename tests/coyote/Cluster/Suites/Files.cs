@@ -2,16 +2,16 @@ using Membership.Quorum;
 
 namespace Membership.Exploration.Cluster.Suites;
 
-/// <summary>Configuration files change while the cluster falls apart and comes together: never two sides that may act, whatever the files say.</summary>
+/// <summary>Suites that change the voting configuration while the network partitions and heals. Two partitions must never both be quorate, whatever the configuration files contain.</summary>
 internal static class Files
 {
-    private const string OneSide = "I29, I30, I32: never two quorate sides without a common member, each primary view has a member of the last, all members of a view say the same";
-    private const string Liveness = "one view of all, quorate, where what all files say is in force";
+    private const string OneSide = "I29, I30, I32: two disjoint partitions are never both quorate, each primary view shares a member with the previous one, and all members of a view agree on quorum";
+    private const string Liveness = "all nodes are in one quorate view, and the configuration that all files agree on is active";
 
     public static IEnumerable<ClusterSuite> All =>
     [
-        new ClusterSuite("files-and-split", OneSide + "; also while one change of who counts races with a split", Liveness, Of(4), play => ChangeAndSplit(play, files: 1)),
-        new ClusterSuite("files-two-changes", OneSide + "; also when half of the machines have one new file and half another", Liveness, Of(4), play => ChangeAndSplit(play, files: 2)),
+        new ClusterSuite("files-and-split", OneSide + "; this also holds when a change of the voter set races with a partition", Liveness, Of(4), play => ChangeAndSplit(play, files: 1)),
+        new ClusterSuite("files-two-changes", OneSide + "; this also holds when half of the nodes have one new configuration and half another", Liveness, Of(4), play => ChangeAndSplit(play, files: 2)),
     ];
 
     private static Template Of(int nodes) => new() { Options = SplitBrain.WithQuorum(nodes, quorum => quorum) };
@@ -21,7 +21,7 @@ internal static class Files
         var first = play.World.FileOf(play.Hosts[0].Id);
         for (var file = 0; file < files; file++)
         {
-            // The machine that is left out, or counts more than the three others together.
+            // Choose a node that the new configuration removes, or gives more votes than the other three together.
             var other = play.ChooseHost().Id;
             var isLeftOut = play.Choose() && other != first.Voters[0].Node;
             QuorumOptions next = first with

@@ -2,13 +2,13 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster.Suites;
 
-/// <summary>How rings come to be.</summary>
+/// <summary>Suites for the initial formation of a ring and for the merge of two rings.</summary>
 internal static class Formation
 {
     private const long ApartTime = 3_000_000_000;
     private const long MergeMax = 10_000_000_000;
 
-    /// <summary>Steps for each machine, so that its messages of each kind come.</summary>
+    /// <summary>The number of explored steps per node, enough for each node to send every kind of message.</summary>
     private const int StepsOfEach = 60;
 
     public static IEnumerable<ClusterSuite> All =>
@@ -16,8 +16,8 @@ internal static class Formation
         Of(2), Of(3), Of(4),
         new ClusterSuite(
             "merge-2-2",
-            "I7, I10, I33, I37: two rings that find each other become one, whatever is lost on the way; each side's members come before its messages",
-            "one view of all four",
+            "I7, I10, I33, I37: two rings that discover each other merge despite a lost message, and each ring's group members are announced before their messages are delivered",
+            "all four nodes are in one view",
             new Template { Options = Template.Of(4), Prepare = world => BeginMerge(world, 2) },
             play =>
             {
@@ -34,8 +34,8 @@ internal static class Formation
 
     private static ClusterSuite Of(int nodes) => new(
         $"formation-{nodes}",
-        "I7 to I12, I29: machines that start at any time, losing what they may of the first words, never install two views of one name, and never are quorate apart",
-        "one view of all of them, quorate",
+        "I7 to I12, I29: nodes that start at any time and lose some of their first messages never install two views with the same id, and two disjoint views are never both quorate",
+        "all nodes are in one quorate view",
         new Template { Options = Template.Of(nodes), IsFormed = false },
         play =>
         {
@@ -56,13 +56,13 @@ internal static class Formation
             play.Settle();
         });
 
-    /// <summary>The machines from a position on are cut off until each side has a ring of its own, then heard again, and time passes until the first of them wants one ring of all.</summary>
+    /// <summary>Partitions off the nodes from position <paramref name="from"/> upward until both partitions have their own ring. Then heals the network and runs until the first node begins the merge.</summary>
     public static void BeginMerge(World world, int from)
     {
         Cut(world, from, 1);
         world.RunTo(world.Now + ApartTime);
         Cut(world, from, -1);
-        if (!world.RunTo(world.Now + MergeMax, () => Crashes.SomebodyForms(world.Hosts))) throw new InvalidOperationException("no merge began");
+        if (!world.RunTo(world.Now + MergeMax, () => Crashes.SomebodyForms(world.Hosts))) throw new InvalidOperationException("the rings did not start to merge");
     }
 
     private static void Cut(World world, int from, int change)

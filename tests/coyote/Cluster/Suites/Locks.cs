@@ -2,35 +2,35 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster.Suites;
 
-/// <summary>A lock that programs on several machines want, while views change within its holder's lease. Everybody judges by the clocks of the programs.</summary>
-/// <remarks>The rules are those of the simulator (World.Locks.cs); here the order of few things is searched, and each grant is tried on a <see cref="Ledger"/> too.</remarks>
+/// <summary>Suites in which clients on several nodes contend for a lock while the view changes within the holder's lease. Mutual exclusion is checked by the clients' own clocks.</summary>
+/// <remarks>The invariants are the simulator's (World.Locks.cs). These suites search the orderings of a few events, and also test each grant's fencing token against a <see cref="Ledger"/>.</remarks>
 internal static class Locks
 {
-    private const string Safety = "I44, I45: never two programs may act on a lock at one instant, by their own clocks, and each holder's token is higher than those before";
-    private const string Liveness = "one view of all, where a program that wants the lock gets it, and nobody has what nobody wants";
+    private const string Safety = "I44, I45: two clients never hold a lock at the same instant by their own clocks, and each holder's fencing token is greater than all earlier ones";
+    private const string Liveness = "all nodes are in one view, a client that requests the lock gets it, and no unwanted lock is still held";
 
     private const string Name = "orders";
     private const string Further = "invoices";
 
-    /// <summary>More than the wait for a clear view, and what the programs say before and after.</summary>
+    /// <summary>The time allowed for a grant, in nanoseconds. It exceeds the wait for earlier leases to expire plus the clients' messages before and after it.</summary>
     private const long GrantTimeMax = 2_000_000_000;
 
     public static IEnumerable<ClusterSuite> All =>
     [
-        Of("lock-and-partition", Safety + "; also when the network is cut again and again", Part),
-        Of("lock-and-pause", Safety + "; also when a holder freezes, or its daemon, or both, and goes on as if nothing had been: then what it writes is refused", Freeze),
-        Of("lock-and-view-change", Safety + "; also when it is given back and granted while a view breaks up, and the next one has heard only part of that", GrantWhileViewEnds),
-        Of("lock-and-restart", Safety + "; also when all daemons die and start again: then no lock of before is held", RestartAll),
-        Of("lock-and-old-table", Safety + "; also when nobody is left who remembers the grant but its holder, who is cut off", ForgetHolder),
-        Of("lock-circle", "of two programs that each want what the other one has one is refused, whatever becomes of views meanwhile, and nobody else is", WaitForEachOther),
+        Of("lock-and-partition", Safety + "; this also holds across repeated partitions", Part),
+        Of("lock-and-pause", Safety + "; this also holds when the holder, its daemon or both freeze and then resume unaware, in which case the holder's late writes are rejected", Freeze),
+        Of("lock-and-view-change", Safety + "; this also holds when the lock is released and granted during a view change, and the next view has received only some of those messages", GrantWhileViewEnds),
+        Of("lock-and-restart", Safety + "; this also holds when all daemons crash and restart, after which no earlier lock is held", RestartAll),
+        Of("lock-and-old-table", Safety + "; this also holds when the holder is partitioned and no other node remembers the grant", ForgetHolder),
+        Of("lock-circle", "when two clients deadlock, exactly one of their requests is rejected, regardless of view changes", WaitForEachOther),
     ];
 
     private static ClusterSuite Of(string name, string safety, Action<Play> script) => new(name, safety, Liveness, new Template { Options = SplitBrain.WithQuorum(3, quorum => quorum) }, script);
 
-    /// <summary>One program for each machine, in a drawn order; the first has the lock.</summary>
+    /// <summary>Creates one client per node, in an order that the explorer chooses, and lets the first client acquire the lock.</summary>
     private static LockUser[] Begin(Play play)
     {
-        play.World.KeepWords();   // no disk is lost, and one side at a time is quorate: tokens rise
+        play.World.KeepWords();   // No disk is lost and only one partition is quorate at a time, so fencing tokens must increase.
         var ledger = new Ledger();
         LockUser[] users = [.. play.Shuffled(0, 1, 2).Select(position => new LockUser(play.World, play.Hosts[position], ledger))];
         play.WhenTogether = () => End(play, users, new LockUser(play.World, users[0].Host, ledger));
@@ -44,14 +44,14 @@ internal static class Locks
         foreach (var user in users) user.End();
         last.Want(Name);
         play.Pass(GrantTimeMax, () => last.Holds(Name) is not null);
-        play.Assert(last.Holds(Name) is not null, $"L1: all are together and nobody else wants {Name}, and a program of node {last.Host.Id} does not get it: {string.Join("; ", play.Hosts.Select(Describe))}");
+        play.Assert(last.Holds(Name) is not null, $"L1: a client on node {last.Host.Id} did not get {Name}, although the cluster has converged and no other client wants it: {string.Join("; ", play.Hosts.Select(Describe))}");
         last.End();
     }
 
     private static string Describe(Host host) => host.Node is not { } node ? $"{host.Id} is down"
-        : $"{host.Id} {(node.Locks.EarlierLeasesExpired ? "is sure that nobody outside has one" : node.Locks.IsLive ? "is not sure that nobody outside has one" : "has no table")} and knows of ({string.Join(", ", node.Locks.Entries)})";
+        : $"{host.Id} {(node.Locks.EarlierLeasesExpired ? "knows that all earlier leases have expired" : node.Locks.IsLive ? "is waiting for earlier leases to expire" : "has no lock table")} and lists ({string.Join(", ", node.Locks.Entries)})";
 
-    /// <summary>Whoever has it at some step gives it back, and wants it again.</summary>
+    /// <summary>Offers an action in which the client, if it holds the lock, releases it and requests it again.</summary>
     private static void OfferTurn(this Play play, LockUser user) => play.Offer(
         user.Host.Position,
         () =>
@@ -59,7 +59,7 @@ internal static class Locks
             user.GiveBack(Name);
             user.Want(Name);
         },
-        play.Steps, () => !user.IsFrozen && user.Holds(Name) is not null, "a turn ends");
+        play.Steps, () => !user.IsFrozen && user.Holds(Name) is not null, "release and request again");
 
     private static void Part(Play play)
     {
@@ -84,7 +84,7 @@ internal static class Locks
         play.DoNow(() => users[1].Want(Name));
         for (var left = 1 + play.Choose(2); left > 0; left--)
         {
-            var length = (1 + play.Choose(20)) * 100_000_000L;   // from a moment to so long that another one has had the lock meanwhile
+            var length = (1 + play.Choose(20)) * 100_000_000L;   // From 0.1 s to 2 s, which is long enough for another client to get the lock.
             var (user, what) = (users[play.Choose(2)], play.Choose(3));
             if (what != 1) play.Offer(user.Host.Position, () => user.Freeze(length), play.Steps);
             if (what != 0) play.Offer(user.Host.Position, () => user.Host.Pause(length), play.Steps);
@@ -98,7 +98,7 @@ internal static class Locks
         play.Settle();
     }
 
-    /// <summary>Two wait, or begin to, while the first gives it back. What one of them says reaches nobody else, and then it is cut off: each side has its own order of those who wait.</summary>
+    /// <summary>Two clients request the lock while the holder releases it. A message from one of them is lost and its node is then isolated, so that each partition has a different wait queue.</summary>
     private static void GrantWhileViewEnds(Play play)
     {
         var users = Begin(play);
@@ -141,12 +141,12 @@ internal static class Locks
             foreach (var line in node.Locks.Entries)
             {
                 var owner = play.Hosts.First(other => other.Id == line.Session.Node);
-                play.Assert(line.Session.Incarnation == owner.Boot.Short, $"I46: after all daemons had died node {host.Id} knows of {line}");
+                play.Assert(line.Session.Incarnation == owner.Boot.Short, $"I46: node {host.Id} still lists {line} after all daemons crashed");
             }
         }
     }
 
-    /// <summary>One machine misses the grant; the one that saw it forgets it; then these two are together, and the holder is not.</summary>
+    /// <summary>One node misses the grant, and the node that saw it restarts and forgets it. Those two then form a view while the holder is partitioned.</summary>
     private static void ForgetHolder(Play play)
     {
         var users = Begin(play);
@@ -169,7 +169,7 @@ internal static class Locks
         play.Settle();
     }
 
-    /// <summary>Then there is a view of all in which nobody knows yet whether anything is held outside, and what is given back there is worth remembering.</summary>
+    /// <summary>Isolates a node briefly. In the resulting view of all nodes, earlier leases have not expired yet, so the cluster must remember a release that happens in it.</summary>
     private static void MissForAMoment(Play play, Host missed)
     {
         play.DoNow(() => play.Isolate(missed));
@@ -193,10 +193,10 @@ internal static class Locks
         var end = play.WhenTogether;
         play.WhenTogether = () =>
         {
-            // Who was cut off has lost what it had: then there is no circle, and the other one may have got both.
+            // A partitioned client loses its lock. In that case there is no deadlock, and the other client may hold both locks.
             play.Pass(GrantTimeMax, () => one.Refusals + other.Refusals > 0 || HasBoth(one) || HasBoth(other));
-            play.Assert(one.Refusals + other.Refusals > 0 || HasBoth(one) || HasBoth(other), "L9: each of two programs waits for what the other one has, and nobody was refused");
-            play.Assert(one.Refusals + other.Refusals < 2, "S16: of two programs that wait for each other both were refused");
+            play.Assert(one.Refusals + other.Refusals > 0 || HasBoth(one) || HasBoth(other), "L9: two clients are deadlocked, but neither request was rejected");
+            play.Assert(one.Refusals + other.Refusals < 2, "S16: the requests of both deadlocked clients were rejected, instead of one");
             end?.Invoke();
         };
         play.Settle();

@@ -2,16 +2,16 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster.Suites;
 
-/// <summary>Each kind of message is lost, at most twice, where it matters.</summary>
+/// <summary>Suites that drop each kind of message, at most twice, in the protocol phase that depends on it.</summary>
 internal static class Losses
 {
-    private const string Safety = "I16 to I25: a lost message of any kind changes neither the order nor the set of what is delivered";
-    private const string Liveness = "one view of all three, everything accepted is delivered";
+    private const string Safety = "I16 to I25: losing a message of any kind changes neither the order nor the set of delivered messages";
+    private const string Liveness = "all three nodes are in one view and every accepted message is delivered";
 
-    /// <summary>A leave ends at the latest with the token's timeout; then the goodbye is repeated.</summary>
+    /// <summary>The time allowed for a clean shutdown, in nanoseconds. It ends at the token timeout at the latest, after which the leave message is repeated.</summary>
     private const long LeaveMax = 1_100_000_000;
 
-    /// <summary>When a machine of which nothing is heard any more is out of the view: what the profile lan promises for a cut cable.</summary>
+    /// <summary>The time within which a silent node must be removed from the view, in nanoseconds. This is the lan profile's guarantee for an unplugged cable.</summary>
     private const long DeadMax = 1_000_000_000;
 
     public static IEnumerable<ClusterSuite> All =>
@@ -25,7 +25,7 @@ internal static class Losses
         InChange("loss-announce", DatagramKind.Announce, 3),
         InChange("loss-handshake", DatagramKind.Handshake, 6),
         new ClusterSuite(
-            "loss-leave", Safety + "; whoever leaves is not waited for longer than for a dead one", "one view of all three once it was started again", new Template { Options = Template.Options3 },
+            "loss-leave", Safety + "; removing a node that shuts down cleanly takes no longer than removing a dead one", "all three nodes are in one view after the node restarts", new Template { Options = Template.Options3 },
             play =>
             {
                 var leaver = play.ChooseHost();
@@ -39,7 +39,7 @@ internal static class Losses
                 play.Settle();
             }),
         new ClusterSuite(
-            "copies-and-overtaking", "I2, I16, I17, I20: copies and late datagrams change nothing", Liveness, new Template { Options = Template.Options3 },
+            "copies-and-overtaking", "I2, I16, I17, I20: duplicated and reordered datagrams have no effect", Liveness, new Template { Options = Template.Options3 },
             play =>
             {
                 play.Window = 90_000_000;
@@ -57,12 +57,12 @@ internal static class Losses
     private static void CheckGone(Play play, Host leaver)
     {
         play.Pass(LeaveMax);
-        play.Assert(!leaver.IsRunning, $"D16: node {leaver.Id} was asked to leave and still runs {LeaveMax / 1_000_000} ms later");
+        play.Assert(!leaver.IsRunning, $"D16: node {leaver.Id} is still running {LeaveMax / 1_000_000} ms after it was asked to leave");
         play.Pass(DeadMax);
         foreach (var host in play.Hosts)
         {
             if (host == leaver) continue;
-            play.Assert(host.View is { } view && view.Members.All(member => member.Node != leaver.Id), $"D16: node {leaver.Id} has left, and {DeadMax / 1_000_000} ms later node {host.Id} is in {host.View?.Id} with it");
+            play.Assert(host.View is { } view && view.Members.All(member => member.Node != leaver.Id), $"D16: node {leaver.Id} has left, but {DeadMax / 1_000_000} ms later it is still a member of view {host.View?.Id} on node {host.Id}");
         }
     }
 
@@ -77,7 +77,7 @@ internal static class Losses
             play.Settle();
         });
 
-    /// <summary>A machine is cut off or dies and returns, so that a ring is formed in between.</summary>
+    /// <summary>Creates a suite that drops messages during a view change, which it triggers by a partition or by a crash and restart.</summary>
     private static ClusterSuite InChange(string name, DatagramKind kind, int among) => new(
         name, Safety, Liveness, new Template { Options = Template.Options3 },
         play =>

@@ -7,55 +7,55 @@ using Membership.Virtual.Witness;
 
 namespace Membership.Exploration.Cluster.Suites;
 
-/// <summary>A resource that at most one machine may have, while views change within its owner's lease. Iterations begin with the resource stopped and a clear view.</summary>
-/// <remarks>What matters here is when things happen, up to some seconds apart: each story goes on by steps that are explored and times that pass in order.</remarks>
+/// <summary>Suites that check that a resource runs on at most one node while the view changes within its owner's lease. Iterations start with the resource stopped and all earlier leases expired.</summary>
+/// <remarks>These scenarios depend on the timing of events that are up to several seconds apart, so each alternates between explored steps and time jumps.</remarks>
 internal static class Owners
 {
-    private const string Safety = "I41: at most one machine has the resource at any instant, and another one starts it only after it was given back or the lease on it has ended";
-    private const string Liveness = "one view of all, where the resource runs once and all say on which machine";
+    private const string Safety = "I41: at most one node holds the resource at any instant, and another node starts it only after it was released or its lease has expired";
+    private const string Liveness = "all nodes are in one view, the resource runs on exactly one node, and all nodes agree which";
 
-    /// <summary>What moves.</summary>
+    /// <summary>The name of the resource that fails over.</summary>
     private const string Moving = "address";
 
-    /// <summary>What an operator stops for good in <c>owner-and-operators</c>.</summary>
+    /// <summary>The name of the resource that an operator stops permanently in <c>owner-and-operators</c>.</summary>
     private const string Spoken = "service";
 
-    /// <summary>More than the wait for a clear view.</summary>
+    /// <summary>The time allowed for a resource to start, in nanoseconds. It exceeds the wait for earlier leases to expire.</summary>
     private const long StartTimeMax = 1_500_000_000;
     private const long StopTime = 2_000_000_000;
 
-    /// <summary>Until the witness has heard of all machines.</summary>
+    /// <summary>The time for the witness to hear from all nodes, in nanoseconds.</summary>
     private const long GrantTime = 1_500_000_000;
 
-    /// <summary>Until the witness gives its vote to another side: its lease, and a margin.</summary>
+    /// <summary>The time allowed for the witness to move its vote to another partition, in nanoseconds: its lease plus a margin.</summary>
     private const long SidesTimeMax = 9_000_000_000;
 
-    /// <summary>Two clocks that chrony corrects in opposite directions, each by a twelfth.</summary>
+    /// <summary>The drift of a clock that chrony slews at one twelfth. The suite slews clocks in opposite directions.</summary>
     private const long ClockDriftMaxPpm = 83_000;
 
     public static IEnumerable<ClusterSuite> All =>
     [
-        new ClusterSuite("owner-and-views", Safety + "; also when another machine is cut off each time", Liveness, Of(3), ChangeViews),
+        new ClusterSuite("owner-and-views", Safety + "; this also holds when a different node is partitioned each time", Liveness, Of(3), ChangeViews),
         new ClusterSuite(
-            "owner-stays", "who has the resource and stays in a primary view keeps it without a break when another machine is lost", Liveness, Of(3), LoseAnother),
+            "owner-stays", "an owner that stays in a primary view keeps the resource without interruption when another node fails", Liveness, Of(3), LoseAnother),
         new ClusterSuite(
-            "owner-and-clocks", Safety + "; also when clocks run unlike by 18 %", Liveness, Of(3) with { ClockDriftPpm = [-ClockDriftMaxPpm, ClockDriftMaxPpm, ClockDriftMaxPpm] },
+            "owner-and-clocks", Safety + "; this also holds when clock rates differ by 18 %", Liveness, Of(3) with { ClockDriftPpm = [-ClockDriftMaxPpm, ClockDriftMaxPpm, ClockDriftMaxPpm] },
             play =>
             {
-                play.World.History.HasExclusiveTimes = false; // quorum's times allow for an eighth
+                play.World.History.HasExclusiveTimes = false; // The quorum's exclusive times (I31) tolerate a drift of only one eighth.
                 ChangeViews(play);
             }),
-        new ClusterSuite("owner-and-minorities", Safety + "; also when its owner forms a view with others that have no quorum either", Liveness, Of(5), ChangeSidesOfFive),
-        new ClusterSuite("owner-and-restart", Safety + "; also when machines start again within the lease, while their keepers go on", Liveness, Of(3), Restart),
-        new ClusterSuite("owner-and-old-table", Safety + "; also when nobody is left who remembers its start but its owner, who is cut off", Liveness, Of(3), ForgetOwner),
-        new ClusterSuite("owner-and-late-clear", Safety + "; also when the word that nobody outside has anything is ordered in a later view", Liveness, Of(3), SayClearLate),
-        new ClusterSuite("owner-and-pause", Safety + "; also when its owner sleeps with the token in its socket", Liveness, Of(3), Sleep),
+        new ClusterSuite("owner-and-minorities", Safety + "; this also holds when the owner forms a minority view with other nodes", Liveness, Of(5), ChangeSidesOfFive),
+        new ClusterSuite("owner-and-restart", Safety + "; this also holds when daemons restart within the lease while their keepers keep running", Liveness, Of(3), Restart),
+        new ClusterSuite("owner-and-old-table", Safety + "; this also holds when the owner is partitioned and no other node remembers that it started the resource", Liveness, Of(3), ForgetOwner),
+        new ClusterSuite("owner-and-late-clear", Safety + "; this also holds when a confirmation that earlier leases have expired is ordered in a later view", Liveness, Of(3), SayClearLate),
+        new ClusterSuite("owner-and-pause", Safety + "; this also holds when the owner pauses while the token waits in its socket buffer", Liveness, Of(3), Sleep),
         new ClusterSuite(
-            "owner-and-operators", "what an operator said of a resource and a primary view knew, each later one knows", Liveness, Of(3), Speak),
+            "owner-and-operators", "once a primary view has accepted an operator command for a resource, every later primary view knows it", Liveness, Of(3), Speak),
         new ClusterSuite(
-            "owner-in-pieces", Safety + "; and nobody calls it a defect that pieces without quorum had other last words", Liveness, Of(4), FallApart),
+            "owner-in-pieces", Safety + "; and non-quorate partitions that received different last commands are not reported as diverged", Liveness, Of(4), FallApart),
         new ClusterSuite(
-            "owner-and-witness", Safety + "; also when the witness changes sides", Liveness,
+            "owner-and-witness", Safety + "; this also holds when the witness moves its vote to another partition", Liveness,
             Of(4, quorum => quorum with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 }), ChangeSides),
     ];
 
@@ -65,14 +65,14 @@ internal static class Owners
         Prepare = StopAll,
     };
 
-    /// <summary>A keeper that has something always has an appointment with the end of its lease, and what has appointments cannot be copied.</summary>
+    /// <summary>Stops all resources before the snapshot. A keeper that holds a resource has a pending callback for its lease expiry, and callbacks cannot be copied.</summary>
     private static void StopAll(World world)
     {
         foreach (var name in new[] { Moving, Spoken }) world.Hosts[0].Operate(new Operation.Act(name, ResourceAction.Stop, default));
         world.RunTo(world.Now + StopTime);
     }
 
-    /// <summary>The resource starts where the suite wants it, and from here on each step is judged.</summary>
+    /// <summary>Starts the resource on a node that the explorer chooses and returns that node. From here on, single ownership is checked after each step.</summary>
     private static Host Begin(Play play)
     {
         play.AfterEachStep = () => CheckOwners(play);
@@ -82,7 +82,7 @@ internal static class Owners
         return owner;
     }
 
-    /// <summary>It is there because it was started there: whoever forgets that it runs would start it elsewhere.</summary>
+    /// <summary>Starts the resource on a node and then clears the move constraint. A node that forgot that the resource is running would therefore start it elsewhere.</summary>
     private static void StartOn(Play play, Host owner)
     {
         play.DoNow(() => owner.Operate(new Operation.Act(Moving, ResourceAction.Move, owner.Id)));
@@ -97,7 +97,7 @@ internal static class Owners
         foreach (var host in play.Hosts)
         {
             if (!host.Keeps(Moving)) continue;
-            if (owner is not null) play.Assert(false, $"I41: node {owner.Id} and node {host.Id} have {Moving} at one instant");
+            if (owner is not null) play.Assert(false, $"I41: node {owner.Id} and node {host.Id} both hold {Moving} at the same instant");
             owner = host;
         }
     }
@@ -131,7 +131,7 @@ internal static class Owners
         play.WhenTogether = () =>
         {
             var hasStayed = owner.Keeps(Moving) && play.Hosts.Sum(host => host.ResourceStarts) == starts;
-            play.Assert(hasStayed, $"BREAK: node {owner.Id} had {Moving} and lost it, though no more happened than that node {other.Id} was gone for a while");
+            play.Assert(hasStayed, $"BREAK: {Moving} was interrupted on node {owner.Id}, although the only event was a temporary outage of node {other.Id}");
             words?.Invoke();
         };
         play.Settle();
@@ -175,7 +175,7 @@ internal static class Owners
         play.Settle();
     }
 
-    /// <summary>One machine misses the start of the resource; the one that saw it forgets it; then these two are together, and the owner is not.</summary>
+    /// <summary>One node misses the start of the resource, and the node that saw it restarts and forgets it. Those two then form a view while the owner is partitioned.</summary>
     private static void ForgetOwner(Play play)
     {
         play.AfterEachStep = () => CheckOwners(play);
@@ -202,7 +202,7 @@ internal static class Owners
         foreach (var name in new[] { Moving, Spoken }) play.Hosts[0].Operate(new Operation.Act(name, ResourceAction.Start, default));
     }
 
-    /// <summary>The view changes in the moment in which its members say that nobody outside has anything, and the owner may be back in the next one, or another one may be lost.</summary>
+    /// <summary>Changes the view just as its members confirm that earlier leases have expired. In the next view the owner may be back, or another node may be missing.</summary>
     private static void SayClearLate(Play play)
     {
         var owner = Begin(play);
@@ -252,7 +252,7 @@ internal static class Owners
         play.Settle();
     }
 
-    /// <summary>An operator stops a resource at any machine while the network is cut: whoever was told so was told for good.</summary>
+    /// <summary>An operator stops a resource through any node while the network partitions. Once a primary view has accepted the command, it must never be forgotten.</summary>
     private static void Speak(Play play)
     {
         var owner = Begin(play);
@@ -287,14 +287,14 @@ internal static class Owners
     {
         foreach (var host in play.Hosts)
         {
-            if (host.Node is not { Resources: { IsPrimary: true } state } || !state.Place.IsAfter(newest.Place)) continue; // who was cut off goes on showing what it knew last
+            if (host.Node is not { Resources: { IsPrimary: true } state } || !state.Place.IsAfter(newest.Place)) continue; // A partitioned node keeps reporting its last known state.
             var isStopped = state.Resources.First(resource => resource.Spec.Name == Spoken).IsStopped;
-            if (newest.IsStopped && !isStopped) play.Assert(false, $"OPERATOR: node {host.Id} no longer knows that an operator stopped {Spoken}, which a primary view had taken");
+            if (newest.IsStopped && !isStopped) play.Assert(false, $"OPERATOR: node {host.Id} has forgotten the command to stop {Spoken}, which a primary view had accepted");
             newest = (state.Place, isStopped);
         }
     }
 
-    /// <summary>Operators speak everywhere while the cluster falls into halves, neither of which may go on; then these meet.</summary>
+    /// <summary>Operators send commands through all nodes while the cluster splits into two non-quorate halves. The halves then merge.</summary>
     private static void FallApart(Play play)
     {
         Begin(play);
@@ -310,7 +310,7 @@ internal static class Owners
         var lost = play.Choose(4);
         for (var position = 0; position < sides.Length; position++)
         {
-            if (sides[position] == 1) play.Lose(DatagramKind.Data, lost, position); // one half has a word that the other one never gets
+            if (sides[position] == 1) play.Lose(DatagramKind.Data, lost, position); // One half receives a command that the other half never gets.
         }
 
         play.Within(20, play.Hosts.Count, () => play.Split(sides));
@@ -319,7 +319,7 @@ internal static class Owners
         play.Settle();
     }
 
-    /// <summary>Halves of which one has the witness's vote; then that one falls apart, loses a machine, or a machine of it loses the witness.</summary>
+    /// <summary>Splits the cluster into halves, one of which gets the witness's vote. Then that half splits further, a node loses power, or a node loses its connection to the witness.</summary>
     private static void ChangeSides(Play play)
     {
         play.World.History.HasContinuity = false;

@@ -2,11 +2,11 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster.Suites;
 
-/// <summary>Networks that fall apart and come together, at every step.</summary>
+/// <summary>Suites in which the network partitions and heals at any step of the protocol.</summary>
 internal static class Partitions
 {
-    private const string Safety = "I29, I30: never two quorate sides, and the next one has a member of the last; I19, I23, I25: what each side delivers fits the other";
-    private const string Liveness = "one view of all, quorate";
+    private const string Safety = "I29, I30: two partitions are never both quorate, and each quorate view shares a member with the previous one; I19, I23, I25: the deliveries of the partitions are consistent with each other";
+    private const string Liveness = "all nodes are in one quorate view";
 
     public static IEnumerable<ClusterSuite> All =>
     [
@@ -25,7 +25,7 @@ internal static class Partitions
                 play.Settle();
             }),
         new ClusterSuite(
-            "one-way-cuts", "I7 to I15: machines of which one hears the other but not the other way round form views that all of their members agree to", Liveness, new Template { Options = Template.Options3 },
+            "one-way-cuts", "I7 to I15: under one-way link failures, nodes form only views that all their members agree on", Liveness, new Template { Options = Template.Options3 },
             play =>
             {
                 play.Traffic(5);
@@ -45,7 +45,7 @@ internal static class Partitions
                 play.Settle();
             }),
         new ClusterSuite(
-            "large-messages", "I5, I40: messages of several frames arrive whole or not at all, and nothing of their sender overtakes them, also when the view changes between two frames",
+            "large-messages", "I5, I40: a message that spans several frames is delivered whole or not at all, and no later message of its sender overtakes it, even if the view changes between two frames",
             Liveness, new Template { Options = Template.Options3 },
             play =>
             {

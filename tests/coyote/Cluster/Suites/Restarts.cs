@@ -2,10 +2,10 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster.Suites;
 
-/// <summary>Machines that come back with the disk they had, an older one, none, or one that cannot be written.</summary>
+/// <summary>Suites in which nodes restart with an intact, outdated, empty or unwritable state directory.</summary>
 internal static class Restarts
 {
-    private const string Safety = "I7, I11: no two rings of one name, and numbers rise along each disk that was not replaced";
+    private const string Safety = "I7, I11: no two rings have the same id, and ring sequence numbers increase on each node whose disk was not replaced";
 
     public static IEnumerable<ClusterSuite> All =>
     [
@@ -21,7 +21,7 @@ internal static class Restarts
             host.JoinGroup(0, Template.Group);
         }),
         new ClusterSuite(
-            "disk-errors", Safety + "; a disk that cannot be written stops nobody before the reserved numbers run out", "one view of all three", new Template { Options = Template.Options3 },
+            "disk-errors", Safety + "; an unwritable disk stops no node until its reserved sequence numbers run out", "all three nodes are in one view", new Template { Options = Template.Options3 },
             play =>
             {
                 var host = play.ChooseHost();
@@ -32,11 +32,11 @@ internal static class Restarts
                 else play.CutAndHeal(1, play.Shuffled(0, 0, 1));
                 if (play.Choose()) play.Offer(host.Position, () => host.DiskFails = false, 30 + play.Choose(40), () => host.DiskFails);
                 play.Explore(90);
-                play.DisksStayBroken = play.Hosts.All(each => each.IsRunning) && play.Hosts.Sum(each => each.Generation) == starts; // who starts goes on behind its own reservation, which is as far as the others'
+                play.DisksStayBroken = play.Hosts.All(each => each.IsRunning) && play.Hosts.Sum(each => each.Generation) == starts; // A restarted node continues after its own reservation, which also exhausts the reservations of the others.
                 play.Settle();
             }),
         new ClusterSuite(
-            "restart-all", Safety + "; I29, I30: a cluster whose machines all die and start again, in any order, goes on from what it was", "one view of all three, quorate",
+            "restart-all", Safety + "; I29, I30: when all nodes crash and restart in any order, the cluster resumes from its previous state", "all three nodes are in one quorate view",
             new Template { Options = SplitBrain.WithQuorum(3, quorum => quorum with { TrackExpectedVotes = true }) },
             play =>
             {
@@ -54,7 +54,7 @@ internal static class Restarts
     ];
 
     private static ClusterSuite Of(string name, Action<Play, Host, DiskImage> again) => new(
-        name, Safety + "; I29: quorum of a plain majority does not depend on what the disk of one machine remembers", "one view of all three, quorate", new Template { Options = Template.Options3 },
+        name, Safety + "; I29: simple majority quorum does not depend on the content of any one node's disk", "all three nodes are in one quorate view", new Template { Options = Template.Options3 },
         play =>
         {
             var host = play.ChooseHost();

@@ -4,13 +4,13 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster.Suites;
 
-/// <summary>Every way to decide quorum, under cuts and crashes: never two sides that may act, but where the settings say so.</summary>
+/// <summary>Suites that run every quorum mode under partitions and crashes. Two partitions must never both be quorate, unless the configuration allows it.</summary>
 internal static class SplitBrain
 {
-    private const string OneSide = "I29, I30, I32: never two quorate sides without a common member, each primary view has a member of the last, all members of a view say the same";
-    private const string Liveness = "one view of all, quorate";
+    private const string OneSide = "I29, I30, I32: two disjoint partitions are never both quorate, each primary view shares a member with the previous one, and all members of a view agree on quorum";
+    private const string Liveness = "all nodes are in one quorate view";
 
-    /// <summary>With so many of three machines' votes one alone may be the majority.</summary>
+    /// <summary>The most votes that an operator assigns to one node. This is enough for one of three nodes to be a majority alone.</summary>
     private const int VotesAskedMax = 5;
 
     public static IEnumerable<ClusterSuite> All =>
@@ -26,7 +26,7 @@ internal static class SplitBrain
         Of("split-votes-changed", 3, quorum => quorum, ChangeVotes, 0, 0, 1),
         new ClusterSuite(
             "split-two-node",
-            "I32; two-node lets both sides of a cut act, as configured, but with wait-for-all a machine that was started and has not met the other since is not quorate",
+            "I32; two-node mode lets both partitions be quorate, as configured, but with wait-for-all a restarted node is not quorate until it has seen its peer",
             Liveness, new Template { Options = WithQuorum(2, quorum => quorum with { Mode = QuorumMode.TwoNode, WaitForAll = true }) },
             play =>
             {
@@ -41,7 +41,7 @@ internal static class SplitBrain
                 play.Settle();
             }),
         new ClusterSuite(
-            "start-split", OneSide + "; also while a cluster starts for the first time", Liveness, new Template { Options = WithQuorum(4, quorum => quorum with { TieBreaker = TieBreakerKind.Lowest }), IsFormed = false },
+            "start-split", OneSide + "; this also holds during the cluster's first startup", Liveness, new Template { Options = WithQuorum(4, quorum => quorum with { TieBreaker = TieBreakerKind.Lowest }), IsFormed = false },
             play =>
             {
                 foreach (var host in play.Hosts) play.Offer(host.Position, () => host.Start(hasDisk: true), play.Choose(15));
@@ -72,7 +72,7 @@ internal static class SplitBrain
             play.Settle();
         });
 
-    /// <summary>One or two leave in order, which takes their votes out of the expected ones, and come back at any time.</summary>
+    /// <summary>Offers the clean shutdown of one or two nodes, which lowers the expected votes, and their restart at any later step.</summary>
     private static void LeaveAndReturn(Play play)
     {
         for (var i = 1 + play.Choose(2); i > 0; i--)
@@ -85,7 +85,7 @@ internal static class SplitBrain
         }
     }
 
-    /// <summary>An operator asks machines for other votes of one of them, whatever side they are on.</summary>
+    /// <summary>Offers operator commands that change a node's votes. Each may be sent through any node, in any partition.</summary>
     private static void ChangeVotes(Play play)
     {
         for (var i = 1 + play.Choose(3); i > 0; i--)
@@ -101,12 +101,12 @@ internal static class SplitBrain
         {
             if (generation[host.Position] != host.Generation)
             {
-                hasMet[host.Position] = generation[host.Position] == 0; // the ring was formed before the first step
+                hasMet[host.Position] = generation[host.Position] == 0; // The nodes formed a ring before the first step.
                 generation[host.Position] = host.Generation;
             }
             if (host.Node is not { } node) continue;
             if (host.View is { Members.Count: > 1 }) hasMet[host.Position] = true;
-            if (node.Quorum.IsQuorate) play.Assert(hasMet[host.Position], $"WAIT-FOR-ALL: node {host.Id} was started, has not met the other since and is quorate: {node.Quorum.Reason}");
+            if (node.Quorum.IsQuorate) play.Assert(hasMet[host.Position], $"WAIT-FOR-ALL: node {host.Id} is quorate although it has not seen its peer since it restarted: {node.Quorum.Reason}");
         }
     }
 }

@@ -3,7 +3,7 @@ using Membership.Virtual.Witness;
 
 namespace Membership.Exploration.Cluster.Suites;
 
-/// <summary>A witness decides between halves: the daemon's rule and leases under cuts of nodes, of the witness, and its restarts.</summary>
+/// <summary>Suites in which a witness arbitrates between partitions. They exercise the real grant rule and leases under network partitions, lost witness connections and witness restarts.</summary>
 internal static class Witnesses
 {
     private const long GrantTime = 1_500_000_000;
@@ -17,8 +17,8 @@ internal static class Witnesses
 
     private static ClusterSuite Of(string name, int nodes, WitnessAlgorithm algorithm, ulong votes, params int[] sides) => new(
         name,
-        "I29, I32: the witness's votes count on one side at a time: before another side gets them, whoever could still count them has stopped, whatever is cut and whoever dies",
-        "one view of all, quorate, once all reach each other and the witness",
+        "I29, I32: the witness's votes count in only one partition at a time: under any partition or crash, every node of the previous holder stops counting them before another partition gets them",
+        "all nodes are in one quorate view once they can reach each other and the witness",
         new Template { Options = SplitBrain.WithQuorum(nodes, quorum => quorum with { Witness = algorithm, WitnessVotes = votes }) },
         play =>
         {
