@@ -1,6 +1,6 @@
 namespace Membership.Virtual;
 
-/// <summary>One datagram under way. One copy serves all its targets; it returns to its pool when the last of them is done with it.</summary>
+/// <summary>A datagram in flight. All recipients share one reference-counted copy, which returns to its pool when the last of them releases it.</summary>
 public sealed class Datagram
 {
     private int _users;
@@ -8,7 +8,7 @@ public sealed class Datagram
 
     internal Datagram(int capacity) => Buffer = new byte[capacity];
 
-    /// <summary>Position of the node that sent it; -1 when its source address is nobody's.</summary>
+    /// <summary>The sender's index in the node table, or -1 if the source address belongs to no node.</summary>
     public int From { get; internal set; }
 
     public byte Link { get; internal set; }
@@ -34,7 +34,7 @@ public sealed class Datagram
     internal void Shorten(int length) => Length = length;
 }
 
-/// <summary>Datagrams to use again, in two sizes.</summary>
+/// <summary>A pool of reusable datagrams in two buffer sizes.</summary>
 public sealed class DatagramPool
 {
     private const int SmallBytes = 512;

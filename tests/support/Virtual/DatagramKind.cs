@@ -1,9 +1,9 @@
 namespace Membership.Virtual;
 
-/// <summary>What a datagram carries, as docs/protocol/wire.md numbers it: bodies of the links below 100, packets of the ring above.</summary>
+/// <summary>The content type of a datagram, numbered as in docs/protocol/wire.md. Link-layer bodies are below 100; ring packets are 100 plus their type.</summary>
 public enum DatagramKind
 {
-    /// <summary>Too short, or not ours.</summary>
+    /// <summary>The datagram is too short or does not belong to this protocol.</summary>
     Unknown = 0,
     Heartbeat = 1,
     Probe = 2,
@@ -24,7 +24,7 @@ public enum DatagramKind
     HoldCancel = 107,
 }
 
-/// <summary>Looks into datagrams that the keyed-hash suite sealed: their text is in clear.</summary>
+/// <summary>Inspects datagrams sealed by <see cref="KeyedHashCipherSuite"/>, which leaves the content unencrypted.</summary>
 public static class Peek
 {
     private const int HeaderBytes = 24;
@@ -37,7 +37,7 @@ public static class Peek
     private const byte NamedProbeReply = 14;
     private const byte NamedSuspicion = 15;
 
-    /// <summary>The kind of one datagram.</summary>
+    /// <summary>Returns the content type of a datagram.</summary>
     public static DatagramKind Of(ReadOnlySpan<byte> datagram)
     {
         if (datagram.Length < HeaderBytes + TargetBytes + 2) return DatagramKind.Unknown;

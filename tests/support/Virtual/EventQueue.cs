@@ -1,51 +1,51 @@
 namespace Membership.Virtual;
 
-/// <summary>What is due.</summary>
+/// <summary>The type of a scheduled simulation event.</summary>
 public enum DueKind : byte
 {
-    /// <summary>A datagram reaches a node.</summary>
+    /// <summary>A datagram arrives at a node.</summary>
     Datagram,
 
-    /// <summary>A node's timer.</summary>
+    /// <summary>A node's timer fires.</summary>
     Tick,
 
-    /// <summary>A disk write ends.</summary>
+    /// <summary>A disk write completes.</summary>
     DiskWrite,
 
-    /// <summary>A hint of the operating system reaches a node.</summary>
+    /// <summary>The operating system reports a closed connection or an unreachable port to a node.</summary>
     Hint,
 
-    /// <summary>A slow or paused node looks at its inputs again.</summary>
+    /// <summary>A slow or paused node resumes processing its inputs.</summary>
     Wake,
 
-    /// <summary>A step of the plan begins.</summary>
+    /// <summary>A step of the fault plan begins.</summary>
     Step,
 
-    /// <summary>A step of the plan ends.</summary>
+    /// <summary>A step of the fault plan ends.</summary>
     StepEnd,
 
-    /// <summary>A call that was asked for.</summary>
+    /// <summary>A callback scheduled with <see cref="World.At"/> runs.</summary>
     Call,
 }
 
-/// <summary>Something due at a time. <c>Node</c>, <c>Argument</c> and <c>Generation</c> mean what the kind needs.</summary>
+/// <summary>A simulation event scheduled for a virtual time. The meaning of <c>Node</c>, <c>Argument</c> and <c>Generation</c> depends on the event's kind.</summary>
 public readonly record struct Due(long At, ulong Tie, DueKind Kind, int Node, int Generation, long Argument, Datagram? Datagram);
 
-/// <summary>Where what is pending waits until it happens. By time in the simulator, by choice in schedule tests.</summary>
+/// <summary>Holds the pending simulation events. The simulator takes them in time order; schedule exploration chooses among them.</summary>
 public interface IAgenda
 {
     int Count { get; }
 
-    /// <summary>When the first thing is due. Only when <see cref="Count"/> is not 0.</summary>
+    /// <summary>The time of the earliest pending event. Valid only if <see cref="Count"/> is not 0.</summary>
     long NextAt { get; }
 
     void Push(in Due due);
 
-    /// <summary>Takes the first thing, by time and then by tie. Only when <see cref="Count"/> is not 0.</summary>
+    /// <summary>Removes and returns the first event, ordered by time and then by tie-breaker. Valid only if <see cref="Count"/> is not 0.</summary>
     Due Pop();
 }
 
-/// <summary>Everything due, by time and then by tie: a binary heap of values, so that nothing is allocated per event.</summary>
+/// <summary>A priority queue of events, ordered by time and then by tie-breaker. It is a binary heap of structs, so scheduling an event allocates nothing.</summary>
 public sealed class EventQueue : IAgenda
 {
     private Due[] _heap = new Due[1024];

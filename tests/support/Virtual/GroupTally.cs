@@ -1,6 +1,6 @@
 namespace Membership.Virtual;
 
-/// <summary>What a run did with groups, over all nodes.</summary>
+/// <summary>Counters of process group activity in one run, summed over all nodes.</summary>
 public readonly record struct GroupTally(long Changes, long Deliveries, long Synchronisations, long Cut)
 {
     public GroupTally Plus(GroupTally other) =>

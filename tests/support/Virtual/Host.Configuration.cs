@@ -4,7 +4,7 @@ using Membership.Quorum;
 
 namespace Membership.Virtual;
 
-/// <summary>The configuration file of a simulated machine, and the daemon's part in following what is in force for the cluster.</summary>
+/// <summary>Holds a simulated host's configuration file, and applies the cluster's active configuration to the ring as the daemon does.</summary>
 public sealed partial class Host
 {
     private const long FollowsAfter = 2_000_000;
@@ -12,13 +12,13 @@ public sealed partial class Host
     private TimeSpan _linkDown;
     private bool _isToFollow;
 
-    /// <summary>What the next start reads.</summary>
+    /// <summary>The configuration file that the daemon reads at its next start.</summary>
     public QuorumOptions File { get; private set; }
 
-    /// <summary>Number of the newest rules that the next start knows: that of the version that is installed.</summary>
+    /// <summary>The newest cluster protocol version that the installed software supports. It takes effect at the next daemon start.</summary>
     public uint KnowsRules { get; set; } = QuorumOptions.NewestRules;
 
-    /// <summary>The nodes that the process knows; its sets are over these.</summary>
+    /// <summary>The nodes that the running daemon knows. The daemon's node sets are indexed by this table.</summary>
     internal NodeTable Table
     {
         get;
@@ -29,25 +29,25 @@ public sealed partial class Host
         }
     }
 
-    /// <summary>An administrator puts another file in place. A machine that it does not name keeps its own for its next start.</summary>
+    /// <summary>Replaces the configuration file, as an administrator would. A host that the new file does not list keeps its old file for its next start.</summary>
     public void CopyFile(QuorumOptions file)
     {
         if (file.Voters.Any(voter => voter.Node == Id)) File = file;
     }
 
-    /// <summary>The daemon is told to read a file.</summary>
+    /// <summary>Replaces the configuration file and makes the daemon reload it.</summary>
     public void ReadFile(QuorumOptions file)
     {
         CopyFile(file);
         if (Awake() is not { } node) return;
-        _world.Trace(this, $"reads a file with {string.Join(' ', file.Voters)}, lease {file.Lease.TotalMilliseconds} ms");
+        _world.Trace(this, $"reloads a configuration with voters {string.Join(' ', file.Voters)}, lease {file.Lease.TotalMilliseconds} ms");
         node.OnFileRead(Local, new VoterSet(file, ""), "", null, this);
         AfterInput();
     }
 
     void INodeObserver.ConfigurationChanged(ClusterConfigurationState state)
     {
-        if (_world.TraceSink is not null) _world.Trace(this, $"configuration: {string.Join(' ', state.Active.Options.Voters)}, reaches {string.Join(',', state.Nodes)} {state.WaitReason}");
+        if (_world.TraceSink is not null) _world.Trace(this, $"configuration: {string.Join(' ', state.Active.Options.Voters)}, nodes {string.Join(',', state.Nodes)} {state.WaitReason}");
         FollowSoon();
     }
 
@@ -80,7 +80,7 @@ public sealed partial class Host
         NoteAwake();
         var table = new NodeTable(wanted);
         var (links, totem) = (_world.LinkOptions(Id, table, rules.LinkDown, Keys), _world.TotemOptions(Id, table, rules));
-        _world.Trace(this, $"goes on with {string.Join(',', wanted)}, link_down {rules.LinkDown.TotalMilliseconds} ms");
+        _world.Trace(this, $"reconfigures the ring with nodes {string.Join(',', wanted)}, link_down {rules.LinkDown.TotalMilliseconds} ms");
         Table = table;
         _linkDown = rules.LinkDown;
         Node.Reconfigure(Local, links, totem, this);

@@ -2,21 +2,21 @@ using Membership.Failover;
 
 namespace Membership.Virtual;
 
-/// <summary>What a simulated node decided follows from what it has kept of it.</summary>
+/// <summary>Checks that replaying a simulated node's decision log reproduces its failover decisions.</summary>
 public sealed partial class Host
 {
-    /// <summary>Of this start of the daemon; null: this node keeps nothing, so that runs do not take longer.</summary>
+    /// <summary>The decision log of the current daemon run, or null if this node records none (to keep runs fast).</summary>
     internal DecisionLog? Decisions { get; private set; }
 
-    /// <summary>One node of each run keeps them.</summary>
+    /// <summary>Starts a new decision log. Only the first node of each run records one.</summary>
     internal DecisionLog? BeginDecisions() => Decisions = Position == 0 ? new DecisionLog() : null;
 
-    /// <summary>I59.</summary>
+    /// <summary>Checks I59: replaying the decision log, with real or anonymized names, gives the same decisions.</summary>
     internal void CheckDecisions()
     {
         if (Decisions is not { } log) return;
         Decisions = null;
         var steps = log.Steps;
-        if ((DecisionReplay.Run(Id, steps) ?? DecisionReplay.Run(Id, DecisionNames.Hide(steps))) is { } other) throw new PromiseBrokenException("I59", $"node {Id} decided of {other.Name}: {other.Was}; the same code, told the same, decides: {other.Is} ({other.Reason}), in step {other.Step} after {other.After}");
+        if ((DecisionReplay.Run(Id, steps) ?? DecisionReplay.Run(Id, DecisionNames.Hide(steps))) is { } other) throw new PromiseBrokenException("I59", $"node {Id} decided for {other.Name}: {other.Was}; a replay with the same code and inputs decides: {other.Is} ({other.Reason}), in step {other.Step} after {other.After}");
     }
 }

@@ -4,10 +4,10 @@ using Membership.Totem;
 
 namespace Membership.Virtual;
 
-/// <summary>Sessions of a simulated machine: what its processes ask of groups, and what they see of them.</summary>
+/// <summary>Simulates a host's client sessions for process groups: sends their requests and records the events that they receive.</summary>
 public sealed partial class Host
 {
-    /// <summary>Sessions at a time on each machine.</summary>
+    /// <summary>The number of concurrent client sessions on each host.</summary>
     public const int Sessions = 3;
 
     private readonly Dictionary<(int Place, string Group), uint> _slots = [];
@@ -16,13 +16,13 @@ public sealed partial class Host
     private long _synchronisations;
     private long _synchronisationsCut;
 
-    /// <summary>Exchanges of join lists that ended, at this process and those before it.</summary>
+    /// <summary>The number of completed join-list exchanges, over all daemon runs of this host.</summary>
     public long Synchronisations => _synchronisations + (Node?.Groups.Counters.Synchronisations ?? 0);
 
-    /// <summary>Exchanges that the end of their view cut off.</summary>
+    /// <summary>The number of join-list exchanges that a view change aborted, over all daemon runs of this host.</summary>
     public long SynchronisationsCut => _synchronisationsCut + (Node?.Groups.Counters.SynchronisationsAborted ?? 0);
 
-    /// <summary>A session asks to join a group.</summary>
+    /// <summary>Makes a client session request to join a group.</summary>
     public void JoinGroup(int place, string group)
     {
         if (Awake() is not { } node) return;
@@ -36,7 +36,7 @@ public sealed partial class Host
         AfterInput();
     }
 
-    /// <summary>A session asks to leave a group.</summary>
+    /// <summary>Makes a client session request to leave a group.</summary>
     public void LeaveGroup(int place, string group)
     {
         if (Awake() is not { } node || !_slots.Remove((place, group), out var slot)) return;
@@ -45,7 +45,7 @@ public sealed partial class Host
         AfterInput();
     }
 
-    /// <summary>The process of a session dies; another takes its place.</summary>
+    /// <summary>Kills a session's client process and replaces it with a new session.</summary>
     public void EndSession(int place)
     {
         if (Awake() is not { } node) return;
@@ -57,7 +57,7 @@ public sealed partial class Host
         AfterInput();
     }
 
-    /// <summary>A session sends to each of its groups.</summary>
+    /// <summary>Makes a client session send a message to each group that it has joined.</summary>
     public void SendToGroups(int place, ReadOnlySpan<byte> payload, DeliveryLevel level)
     {
         if (Awake() is not { } node) return;
@@ -72,7 +72,7 @@ public sealed partial class Host
         AfterInput();
     }
 
-    /// <summary>The sessions of the process before are gone with it.</summary>
+    /// <summary>Discards the client sessions of the previous daemon run.</summary>
     private void ForgetSessions()
     {
         _slots.Clear();
@@ -80,7 +80,7 @@ public sealed partial class Host
         _lastSession = Sessions;
     }
 
-    /// <summary>The process ends: what its groups counted is kept, and a membership that its own node did not confirm is our mistake.</summary>
+    /// <summary>Checks and saves the group counters when the daemon ends. A membership that its own node did not confirm indicates a bug.</summary>
     private void EndGroups()
     {
         if (Node is null) return;
@@ -88,16 +88,16 @@ public sealed partial class Host
         (_synchronisations, _synchronisationsCut) = (Synchronisations, SynchronisationsCut);
     }
 
-    /// <summary>Nodes that follow the protocol never send what the others have to drop, but for what a view that did not last left behind.</summary>
+    /// <summary>Checks that no group membership was unconfirmed and no group message was dropped. Correct nodes send nothing that must be dropped, except leftovers from a short-lived view.</summary>
     internal void CheckGroupCounters()
     {
         if (Node is not { } node) return;
         var counters = node.Groups.Counters;
-        if (counters.UnconfirmedMemberships > 0) throw new PromiseBrokenException("D18", $"node {Id} had {counters.UnconfirmedMemberships} memberships that their own node did not confirm");
+        if (counters.UnconfirmedMemberships > 0) throw new PromiseBrokenException("D18", $"node {Id} had {counters.UnconfirmedMemberships} group memberships that the member's own node did not confirm");
         foreach (var error in Enum.GetValues<GroupError>())
         {
             if (error is GroupError.StaleJoinList or GroupError.NotSynchronised || counters.Dropped(error) == 0) continue;
-            throw new PromiseBrokenException("D18", $"node {Id} dropped {counters.Dropped(error)} messages of groups: {error}");
+            throw new PromiseBrokenException("D18", $"node {Id} dropped {counters.Dropped(error)} group messages: {error}");
         }
     }
 

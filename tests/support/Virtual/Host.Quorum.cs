@@ -5,7 +5,7 @@ using Membership.Replication;
 
 namespace Membership.Virtual;
 
-/// <summary>Quorum of a simulated machine: what of it and of the tables is on the disk, and what an operator asks for.</summary>
+/// <summary>Simulates a host's quorum inputs: persistence of the quorum record and the replicated tables, witness responses and operator requests.</summary>
 public sealed partial class Host
 {
     private const long WriteRetry = 1_000_000_000;
@@ -13,49 +13,49 @@ public sealed partial class Host
     private readonly Dictionary<ulong, string?> _changes = [];
     private QuorumRecord? _quorumOnDisk;
     private long _writes;
-    private long _quorumWrite;   // which write brought what is on the disk
+    private long _quorumWrite;   // sequence number of the write that is on disk
     private long _tablesWrite;
     private ulong _lastChange;
     private QuorumLease? _leaseTold;
     private Instant _untilTold;
     private long _exclusiveFrom;
 
-    /// <summary>What the next start finds; null on a new disk.</summary>
+    /// <summary>The quorum record that the next daemon start reads, or null on a new disk.</summary>
     public QuorumRecord? QuorumOnDisk => _quorumOnDisk;
 
-    /// <summary>What the next start finds of the replicated tables; null on a new disk.</summary>
+    /// <summary>The replicated tables that the next daemon start reads, or null on a new disk.</summary>
     public TableRecord? TablesOnDisk { get; private set; }
 
-    /// <summary>The cluster counts it, and its disk has no record of that: the state directory was lost, or has not taken the first record yet. Such a node can only believe its file.</summary>
+    /// <summary>True if the cluster counts this node as a voter but its disk has no quorum record, because the state directory was lost or the first record is not written yet. Such a node can only rely on its configuration file.</summary>
     public bool HasForgotten { get; private set; }
 
-    /// <summary>When a verdict of this machine went by the first rules last; also when its daemon has ended, for programs go on with what that gave them.</summary>
+    /// <summary>The last time at which this node's quorum state used protocol version 0. It stays set after the daemon ends, because clients keep using what that version granted.</summary>
     internal long ByFirstRulesUntil { get; private set; } = long.MinValue;
 
-    /// <summary>When it last became not quorate, or said so again.</summary>
+    /// <summary>The last time at which this node reported that it has no quorum.</summary>
     internal long LastWithoutQuorum { get; private set; }
 
-    /// <summary>An operator asks this node for a change.</summary>
+    /// <summary>Sends an operator's quorum change request to this node.</summary>
     public void ChangeQuorum(QuorumChange change)
     {
         if (Awake() is not { } node) return;
-        _world.Trace(this, $"is asked for {change}");
+        _world.Trace(this, $"receives request {change}");
         var tag = ++_lastChange;
         _changes.Add(tag, "");
         node.ChangeQuorum(Local, change, tag, this);
         AfterInput();
     }
 
-    /// <summary>What the session with the witness says now; null: nothing, or the lease has ended.</summary>
+    /// <summary>Passes the current witness response to the node. Null means that there is no response or that the witness lease has expired.</summary>
     public void TellWitness(WitnessResponse? answer)
     {
         if (Awake() is not { } node) return;
-        _world.Trace(this, answer is null ? "has nothing of the witness" : $"hears the witness: {(answer.IsGranted ? "granted" : "refused")} for {answer.Ring}: {answer.Reason}");
+        _world.Trace(this, answer is null ? "has no witness response" : $"receives witness response: {(answer.IsGranted ? "granted" : "refused")} for {answer.Ring}: {answer.Reason}");
         node.OnWitness(Local, answer, this);
         AfterInput();
     }
 
-    /// <summary>The witness has terms of this number on its disk.</summary>
+    /// <summary>Notifies the node that the witness has persisted the voting configuration with this number.</summary>
     public void TellWitnessTerms(ulong number)
     {
         if (Awake() is not { } node) return;
@@ -63,33 +63,33 @@ public sealed partial class Host
         AfterInput();
     }
 
-    /// <summary>The highest one in which a table of this process went on; 0: none is used.</summary>
+    /// <summary>The highest era that a replicated table of this daemon has reached, or 0 if no table is in use.</summary>
     public ulong Era { get; private set; }
 
     void INodeObserver.EraBegan(ulong era) => Era = Math.Max(Era, era);
 
-    /// <summary>At rest: one view, one verdict, quorum, and every change has its answer.</summary>
+    /// <summary>Checks that, at rest, the node is quorate in its current view, uses its configuration file and has responded to every quorum change request.</summary>
     internal void CheckQuorumAtRest()
     {
         if (Node is not { } node) return;
         var state = node.Quorum;
         if (state.IsSynchronizing || state.View?.Id != View?.Id || !state.IsQuorate)
-            throw new PromiseBrokenException("I32", $"at rest node {Id} is {(state.IsSynchronizing ? "still synchronizing" : "not quorate")} in view {state.View?.Id} of {View?.Id}: {state.Reason}");
-        if (File is { TrackExpectedVotes: true } && state.Expected > QuorumRule.DecideWithAllPresent(File).Expected && node.Configuration.WaitReason.Contains("have no quorum", StringComparison.Ordinal))
-            throw new NothingPromisedException("operators have left more votes expected than the file has, and these are tracked: it waits for them to expect fewer");
+            throw new PromiseBrokenException("I32", $"at rest, node {Id} is {(state.IsSynchronizing ? "still synchronizing" : "not quorate")} in view {state.View?.Id} of {View?.Id}: {state.Reason}");
+        if (File is { TrackExpectedVotes: true } && state.Expected > QuorumRule.DecideWithAllPresent(File).Expected && node.Configuration.WaitReason.Contains("would not have quorum", StringComparison.Ordinal))
+            throw new NothingPromisedException("operators left expected votes higher than the configuration file provides, and expected votes are tracked: the node waits for an operator to lower them");
         if (node.Configuration is not { WaitReason: "", Upcoming.Count: 0 } configuration || configuration.Active != new VoterSet(File, ""))
-            throw new PromiseBrokenException("I32", $"at rest node {Id} does not go by its file, which all nodes have: {node.Configuration.WaitReason}");
+            throw new PromiseBrokenException("I32", $"at rest, node {Id} has not activated the configuration file that all nodes have: {node.Configuration.WaitReason}");
         var waiting = _changes.Count(change => change.Value is { Length: 0 });
-        if (waiting > 0) throw new PromiseBrokenException("I32", $"at rest {waiting} changes of quorum that node {Id} was asked for have no answer");
+        if (waiting > 0) throw new PromiseBrokenException("I32", $"at rest, {waiting} quorum change requests to node {Id} have no response");
     }
 
-    /// <summary>What anybody could learn of the node now about when it may act alone, in the time that all share.</summary>
+    /// <summary>Records in the history, in global time, the interval in which the node currently claims the exclusive right to act.</summary>
     private void TellLease(MembershipNode node)
     {
         if (node.Quorum.Lease is not { } lease || (ReferenceEquals(lease, _leaseTold) && lease.QuorateUntil == _untilTold)) return;
         if (!ReferenceEquals(lease, _leaseTold)) _exclusiveFrom = Global(lease.ExclusiveFrom);
         (_leaseTold, _untilTold) = (lease, lease.QuorateUntil);
-        if (lease.QuorateUntil == default) return; // nothing is known yet
+        if (lease.QuorateUntil == default) return; // the lease has no expiry yet
         _world.History.MayActAlone(Incarnation, _world.Now, lease.View, _exclusiveFrom, Global(lease.QuorateUntil));
     }
 
@@ -101,13 +101,13 @@ public sealed partial class Host
         if (!hasDisk) (_quorumOnDisk, TablesOnDisk) = (null, null);
     }
 
-    /// <summary>Has the disk take a record, then tells the node.</summary>
-    /// <param name="generation">Of the process that writes it.</param>
-    /// <param name="store">False: a newer one of its kind is there already, for the disk had failed meanwhile.</param>
-    /// <param name="tell">Tells it.</param>
+    /// <summary>Writes a record to the disk, retrying while the disk fails, and then notifies the node.</summary>
+    /// <param name="generation">The daemon run that issued the write.</param>
+    /// <param name="store">Stores the record. Returns false if a newer record of the same type was stored while this write was failing.</param>
+    /// <param name="tell">Notifies the node that the record is durable.</param>
     private void Write(int generation, Func<bool> store, Action<MembershipNode> tell)
     {
-        if (generation != Generation || Node is null) return; // a write under way is lost with the process
+        if (generation != Generation || Node is null) return; // a pending write is lost when the daemon ends
         if (DiskFails)
         {
             _world.At(_world.Now + WriteRetry, () => Write(generation, store, tell));
@@ -141,7 +141,7 @@ public sealed partial class Host
     void INodeObserver.QuorumChanged(QuorumState state)
     {
         if (!state.IsQuorate) LastWithoutQuorum = _world.Now;
-        if (state is { IsQuorate: true, Votes: 0, ProtocolVersion: 0 }) throw new NothingPromisedException("by the first rules, which are in force until all nodes have met, half of no votes can decide");
+        if (state is { IsQuorate: true, Votes: 0, ProtocolVersion: 0 }) throw new NothingPromisedException("protocol version 0, which stays active until all nodes have met, can grant quorum with zero votes");
         if (state.ProtocolVersion == 0) ByFirstRulesUntil = long.MaxValue;
         else if (ByFirstRulesUntil == long.MaxValue) ByFirstRulesUntil = _world.Now;
         _world.History.QuorumChanged(Incarnation, _world.Now, _world.Distortion?.Quorum?.Invoke(this, state) ?? state);
@@ -177,8 +177,8 @@ public sealed partial class Host
 
     void INodeObserver.QuorumChangeDone(ulong tag, string? error)
     {
-        _world.Trace(this, $"change {tag} of quorum: {error ?? "done"}");
-        if (!_changes.TryGetValue(tag, out var known) || known is not { Length: 0 }) throw new PromiseBrokenException("I32", $"node {Id} answered change {tag} of quorum twice");
+        _world.Trace(this, $"quorum change {tag}: {error ?? "done"}");
+        if (!_changes.TryGetValue(tag, out var known) || known is not { Length: 0 }) throw new PromiseBrokenException("I32", $"node {Id} responded twice to quorum change {tag}");
         _changes[tag] = error;
     }
 }

@@ -5,47 +5,47 @@ using Membership.Totem;
 
 namespace Membership.Virtual;
 
-/// <summary>What the daemon of a simulated machine and its keeper say to each other, as src/Daemon/Resources does it; and what operators say of resources.</summary>
+/// <summary>Simulates the protocol between a host's daemon and its keeper, as src/Daemon/Resources implements it, and operator commands for resources.</summary>
 public sealed partial class Host
 {
-    /// <summary>A keeper that has not said within this time what it has is one that does not answer.</summary>
+    /// <summary>A keeper that has not reported its resources within this time (in nanoseconds) counts as unresponsive.</summary>
     private const long GoneAfter = 3_000_000_000;
 
-    /// <summary>For the others to know, and their disks.</summary>
+    /// <summary>How long a restarting daemon waits, in nanoseconds, for the other nodes to learn and persist that its resources keep running.</summary>
     private const long KnownMax = 3_000_000_000;
 
     private int _keeperSession;
-    private int _hasKeeper;       // the last session in which it has answered
-    private bool _knowsKeeper;    // the daemon has heard what its keeper has: until then the lease of the one before it runs out
+    private int _hasKeeper;       // the last session in which the keeper responded
+    private bool _knowsKeeper;    // the keeper has reported its resources; until then the previous daemon's lease is not renewed
     private long _mayHoldUntil;
-    private long _keepsUntil;     // it leaves, and its keeper goes on until then
+    private long _keepsUntil;     // during a daemon restart, the keeper keeps the resources running until this time
     private bool _isKept;
     private readonly Dictionary<NodeId, long> _absentSince = [];
-    private Dictionary<Absence, long> _awaitedSince = [];   // as the daemon says it to operators
+    private Dictionary<Absence, long> _awaitedSince = [];   // as the daemon reports it to operators
     private ulong _eraSeen;
 
     internal VirtualKeeper Keeper { get; }
 
-    /// <summary>Resources that this machine has started since the run began.</summary>
+    /// <summary>The number of resource starts on this host since the run began.</summary>
     public int ResourceStarts => Keeper.Started;
 
-    /// <summary>This machine has a resource at the present time, whatever its node does.</summary>
+    /// <summary>Returns true if this host's keeper currently holds the resource under a valid lease, whatever the state of the daemon.</summary>
     public bool Keeps(string resource) => Keeper.KeepsUntil(resource) is not null;
 
-    /// <summary>This machine serves a resource: it is started, and the lease covers it.</summary>
+    /// <summary>Returns true if the resource has finished starting on this host and the lease covers it.</summary>
     public bool Works(string resource) => Keeps(resource) && Keeper.Holding.Any(held => held.Name == resource && held.Runs);
 
-    /// <summary>An operator asks this node for something.</summary>
+    /// <summary>Submits an operator command to this node.</summary>
     public void Operate(Operation operation)
     {
         if (Awake() is not { } node) return;
-        _world.Trace(this, $"is asked for {operation}");
+        _world.Trace(this, $"receives command {operation}");
         _world.Words?.Said(this, operation, node.Replication.NextNumber);
         node.Operate(Local, operation, this);
         AfterInput();
     }
 
-    /// <summary>As <see cref="Operate(Operation)"/>, by somebody who takes his word back when it has had no effect after a while.</summary>
+    /// <summary>Submits an operator command like <see cref="Operate(Operation)"/>, and withdraws it if it has not completed within the timeout (in nanoseconds).</summary>
     public void Operate(Operation operation, long patience)
     {
         if (Awake() is not { } asked) return;
@@ -54,7 +54,7 @@ public sealed partial class Host
         _world.At(_world.Now + patience, () => TellNode(generation, node => { if (node.Replication.LastDone < number) node.Withdraw(number); }));
     }
 
-    /// <summary>The daemon is to be started anew: it leaves, and what it has goes on without it for so long, if the others know it in time.</summary>
+    /// <summary>Makes the daemon leave for a restart. Its resources keep running for the given time (in nanoseconds), provided that the other nodes learn of this in time.</summary>
     public void LeaveForRestart(long time)
     {
         if (Awake() is not { } node) return;
@@ -72,35 +72,35 @@ public sealed partial class Host
         Leave();
     }
 
-    /// <summary>In the very input in which it is known: a view that changes later may have others that do not know.</summary>
+    /// <summary>Extends the keeper's lease and leaves, in the same input that confirms the restart announcement. A later view could contain nodes that do not know of it.</summary>
     private void KeepResources(MembershipNode node)
     {
         if (_keepsUntil == 0 || _isKept || !node.AreResourcesKept) return;
         _isKept = true;
         Keeper.Keep(_keepsUntil);
-        _world.Trace(this, "its resources go on without a daemon");
+        _world.Trace(this, "resources keep running without a daemon");
         LeaveAfterAll(Generation);
     }
 
-    /// <summary>These probes fail on this host from now on, and no others.</summary>
+    /// <summary>Makes exactly the given probes fail on this host from now on.</summary>
     public void FailProbes(IReadOnlyList<string> failed) => TellNode(Generation, node => node.OnProbes(Local, failed, this));
 
-    /// <summary>Its keeper is frozen for a while.</summary>
+    /// <summary>Freezes this host's keeper for the given time in nanoseconds.</summary>
     public void FreezeKeeper(long duration) => Keeper.Freeze(duration);
 
-    /// <summary>Its keeper dies; the next one serves after a while.</summary>
+    /// <summary>Kills this host's keeper. A new keeper takes over after the given time in nanoseconds.</summary>
     public void KillKeeper(long duration, bool withPrograms)
     {
         Keeper.Die(duration, withPrograms);
         ConnectKeeper();
     }
 
-    /// <summary>Its keeper is awake from here on, and as before.</summary>
+    /// <summary>Ends a freeze or outage of this host's keeper immediately.</summary>
     public void WakeKeeper() => Keeper.Wake();
 
     /// <summary>
-    /// Machines of which an operator at this node may truly say that they were off since this node has missed them, or since it began itself. Of one that could act alone by earlier terms only he would say that it stays off until it
-    /// reaches the others, and nobody here sees to that.
+    /// Returns the nodes that an operator on this node can truthfully confirm as down: they have been powered off at some time since this node lost them, or since this daemon started.
+    /// Nodes that could be quorate alone under an earlier voting configuration are excluded. Confirming one promises that it stays off until it can reach the others, and the simulation does not enforce that.
     /// </summary>
     public IReadOnlyList<NodeId> TrulyDown()
     {
@@ -109,7 +109,7 @@ public sealed partial class Host
         return [.. _world.Hosts.Where(host => _absentSince.TryGetValue(host.Id, out var since) && host.WasOffSince(Math.Max(since, AwaitedSince(host.Id))) && !(isForGood && quorum.QuorateAlone.Contains(host.Id))).Select(host => host.Id)];
     }
 
-    /// <summary>Since when something here waits for the machine in this absence of it: others that are here now may have seen it later than this node did.</summary>
+    /// <summary>Returns the time since which this node's resource table has waited for the absent node. Other current members may have seen that node later than this node did.</summary>
     private long AwaitedSince(NodeId node) => _awaitedSince.Where(absence => absence.Key.Node == node).Select(static absence => absence.Value).DefaultIfEmpty().Max();
 
     private void NoteAwaited(FailoverState state)
@@ -126,21 +126,21 @@ public sealed partial class Host
         }
     }
 
-    /// <summary>At rest each resource runs on one node, and all nodes know which.</summary>
+    /// <summary>Checks that, at rest, each resource runs on one node and this node reports the correct owner.</summary>
     internal void CheckResourcesAtRest()
     {
         if (Node is not { } node || node.Resources.Resources.Count == 0) return;
         var state = node.Resources;
-        if (!state.IsPrimary || !state.IsClear) throw new PromiseBrokenException("I42", $"at rest node {Id} {(state.IsPrimary ? "is not sure that nobody outside holds anything" : "has no table of resources")}");
+        if (!state.IsPrimary || !state.IsClear) throw new PromiseBrokenException("I42", $"at rest, node {Id} {(state.IsPrimary ? "has not confirmed that all earlier leases have expired" : "has no resource table")}");
         foreach (var resource in state.Resources)
         {
             var owner = _world.Hosts.FirstOrDefault(host => host.Keeps(resource.Spec.Name))?.Id;
             if (resource.Owner != owner || (resource.State != ResourceState.Running))
-                throw new PromiseBrokenException("I42", $"at rest node {Id} says that {resource.Spec.Name} is {resource.State} on {resource.Owner} ({resource.Reason}), and it is on {owner}");
+                throw new PromiseBrokenException("I42", $"at rest, node {Id} reports {resource.Spec.Name} as {resource.State} on {resource.Owner} ({resource.Reason}), but the actual owner is {owner}");
         }
     }
 
-    /// <summary>The daemon has started, or its keeper has ended: it connects, and hears what the keeper has as soon as that can say it.</summary>
+    /// <summary>Connects the daemon to the keeper after either of them has restarted. The keeper reports its resources as soon as it can.</summary>
     private void ConnectKeeper()
     {
         if (!_world.HasResources || !IsRunning) return;
@@ -173,14 +173,14 @@ public sealed partial class Host
     private void GiveKeeperUp(int generation, int session)
     {
         if (session != _keeperSession || _hasKeeper == session) return;
-        _world.Trace(this, "has had no answer from its keeper");
+        _world.Trace(this, "timed out waiting for its keeper");
         TellNode(generation, node =>
         {
-            if (_hasKeeper != session) node.OnKeeper(Local, null, this);   // a daemon that was frozen may have heard the answer first
+            if (_hasKeeper != session) node.OnKeeper(Local, null, this);   // a daemon that was frozen may have received the response first
         });
     }
 
-    /// <summary>What the keeper says reaches the process it was said to, once that is awake.</summary>
+    /// <summary>Delivers an input to the given daemon run as soon as the daemon is not paused. The input is dropped if that run has ended.</summary>
     internal void TellNode(int generation, Action<MembershipNode> tell)
     {
         if (generation != Generation || Node is not { } node) return;
@@ -195,12 +195,12 @@ public sealed partial class Host
         AfterInput();
     }
 
-    /// <summary>Orders reach the keeper that has said what it has, and no other: the next one is told what is missing there.</summary>
+    /// <summary>True if commands reach the keeper. They reach only a keeper that has reported its resources; a new keeper is sent the commands that its report shows to be missing.</summary>
     private bool ReachesKeeper => _world.Keepers is null || _hasKeeper == _keeperSession;
 
     void INodeObserver.StartResource(ResourceSpec spec, ulong hold)
     {
-        if (ReachesKeeper) Keeper.TakeStart(spec, hold, Node!.Quorum.ProtocolVersion, _mayHoldUntil);   // not null: it says so
+        if (ReachesKeeper) Keeper.TakeStart(spec, hold, Node!.Quorum.ProtocolVersion, _mayHoldUntil);   // not null: the node is the caller
     }
 
     void INodeObserver.StopResource(string name, ulong hold, TimeSpan? within)
@@ -222,7 +222,7 @@ public sealed partial class Host
         if (_knowsKeeper || _world.Keepers is null) Keeper.Extend(_mayHoldUntil);
     }
 
-    void INodeObserver.OperationDone(ulong number) => _world.Words?.Done(this, number, Node!.Replication.Position);   // not null: it says so
+    void INodeObserver.OperationDone(ulong number) => _world.Words?.Done(this, number, Node!.Replication.Position);   // not null: the node is the caller
 
     void INodeObserver.ResourcesChanged(FailoverState state)
     {
@@ -233,6 +233,6 @@ public sealed partial class Host
         _world.ResourcesChanged?.Invoke(this, state);
         if (_world.TraceSink is null) return;
         var resources = state.Resources.Select(resource => $"{resource.Spec.Name}={resource.State}@{resource.Owner}");
-        _world.Trace(this, $"resources {(state.IsPrimary ? state.IsClear ? "clear" : "not clear" : "unknown")} {state.Place.Era}.{state.Place.Step}: {string.Join(' ', resources)}");
+        _world.Trace(this, $"resources {(state.IsPrimary ? state.IsClear ? "earlier leases expired" : "awaiting lease expiry" : "unknown")} {state.Place.Era}.{state.Place.Step}: {string.Join(' ', resources)}");
     }
 }

@@ -4,13 +4,13 @@ using Membership.Totem;
 
 namespace Membership.Virtual;
 
-/// <summary>One simulated machine: its clock, its disk, its socket queue and, while it runs, the node's process.</summary>
+/// <summary>A simulated host with its clock, disk, socket queue and, while it runs, the daemon process.</summary>
 public sealed partial class Host : INodeEffects, INodeObserver
 {
-    /// <summary>Datagrams a socket queues for a process that does not read; more are dropped.</summary>
+    /// <summary>The maximum number of datagrams that the socket queues while the daemon does not read. Further datagrams are dropped.</summary>
     public const int SocketQueueMax = 1000;
 
-    /// <summary>Datagrams fed between two ends of a batch, as the daemon reads them.</summary>
+    /// <summary>The maximum number of datagrams passed to the node in one batch, as in the daemon.</summary>
     public const int BatchMax = 64;
 
     private const int ViewsAtOnceMax = 50;
@@ -38,73 +38,73 @@ public sealed partial class Host : INodeEffects, INodeObserver
         if (power.Watchdogs[position] > 0) Watchdog = new Watchdog(world, this, power.Watchdogs[position]);
     }
 
-    /// <summary>Position in the node table.</summary>
+    /// <summary>This host's index in the node table.</summary>
     public int Position { get; }
 
     public NodeId Id { get; }
 
     public VirtualDisk Disk { get; } = new();
 
-    /// <summary>Its key file.</summary>
+    /// <summary>The contents of this host's cluster key file.</summary>
     public IReadOnlyList<ClusterKey> Keys { get; private set; } = World.FirstKeys;
 
-    /// <summary>The node; null while no process runs.</summary>
+    /// <summary>The running node, or null while the daemon is not running.</summary>
     public MembershipNode? Node { get; private set; }
 
     public IncarnationId Boot { get; private set; }
 
-    /// <summary>Number of this start in the history; -1 before the first.</summary>
+    /// <summary>The index of the current daemon run in the history, or -1 before the first start.</summary>
     public int Incarnation { get; private set; } = -1;
 
-    /// <summary>Counts starts; events of an earlier process are void.</summary>
+    /// <summary>The number of daemon starts. Events scheduled for an earlier generation are ignored.</summary>
     public int Generation { get; private set; }
 
-    /// <summary>The process reads nothing before this time.</summary>
+    /// <summary>The daemon processes no input before this time.</summary>
     public long BusyUntil { get; private set; }
 
-    /// <summary>Every batch of inputs costs the process this time.</summary>
+    /// <summary>The time in nanoseconds that the daemon needs for each batch of inputs.</summary>
     public long SlowBy { get; set; }
 
-    /// <summary>When the machine had power again after its last loss; 0: it has lost none.</summary>
+    /// <summary>The time at which the host last started after a power loss, or 0 if it has never lost power.</summary>
     internal long StartedMachineAt { get; private set; }
 
     /// <summary>Disk writes fail while this is set.</summary>
     public bool DiskFails { get; set; }
 
-    /// <summary>Nanoseconds that a disk write takes.</summary>
+    /// <summary>The duration of a disk write in nanoseconds.</summary>
     public long DiskLatency { get; set; } = 5_000_000;
 
-    /// <summary>Offset of its clock to the simulator's, and its drift.</summary>
+    /// <summary>The offset of this host's clock from the simulator's clock, in nanoseconds.</summary>
     public long ClockOffset { get; set; }
 
     public long ClockDriftPpm { get; set; }
 
     public NodeSet TripwireNeighbours { get; private set; }
 
-    /// <summary>Views this process has installed.</summary>
+    /// <summary>The number of views that the current daemon run has installed.</summary>
     public int Views { get; private set; }
 
-    /// <summary>The last regular view of this process.</summary>
+    /// <summary>The last regular view that the current daemon run has installed.</summary>
     public View? View { get; private set; }
 
     public bool IsRunning => Node is not null;
 
-    /// <summary>It runs and was asked to leave.</summary>
+    /// <summary>True if the daemon is running and has been asked to leave the cluster.</summary>
     public bool IsLeaving => IsRunning && _isLeaving;
 
-    /// <summary>What its clock shows.</summary>
+    /// <summary>The current time on this host's clock.</summary>
     public Instant Local => new(ClockOffset + _world.Now + DriftAt(_world.Now));
 
-    /// <summary>The history has begun a new segment, which numbers incarnations differently.</summary>
+    /// <summary>Updates the incarnation index after the history has started a new segment, which numbers incarnations differently.</summary>
     internal void Renumber()
     {
         if (Incarnation >= 0) Incarnation = _world.History.IndexOf(new ViewMember(Id, Boot.Short));
     }
 
-    /// <summary>What is on the disk now: ring sequences and the record of quorum.</summary>
+    /// <summary>Takes a snapshot of the disk: the ring sequence reservations, the quorum record and the replicated tables.</summary>
     public DiskImage TakeImage() => new(Disk.Image(), _quorumOnDisk) { Tables = TablesOnDisk };
 
-    /// <summary>Starts the process with an older image of its disk: it has forgotten what came after.</summary>
+    /// <summary>Starts the daemon from an older disk snapshot. Everything written after the snapshot is lost.</summary>
     public void StartWith(DiskImage image)
     {
         if (IsRunning) return;
@@ -114,7 +114,7 @@ public sealed partial class Host : INodeEffects, INodeObserver
         Start(hasDisk: true, isOlderDisk: true);
     }
 
-    /// <summary>Starts the process with what the disk holds.</summary>
+    /// <summary>Starts the daemon, either with the current disk contents or with a new, empty disk.</summary>
     public void Start(bool hasDisk) => Start(hasDisk, isOlderDisk: false);
 
     private void Start(bool hasDisk, bool isOlderDisk)
@@ -127,7 +127,7 @@ public sealed partial class Host : INodeEffects, INodeObserver
             Disk.Replace();
             Keeper.Clear();
             _isWithoutPower = true;
-            if (_world.Keepers is not null) foreach (var program in LockPrograms) program.LosePower();   // it is another machine, and operators may say so
+            if (_world.Keepers is not null) foreach (var program in LockPrograms) program.LosePower();   // a new disk means replaced hardware, so operators may confirm the old host as down
         }
 
         if (_isWithoutPower) (_isWithoutPower, StartedMachineAt) = (false, _world.Now);
@@ -145,17 +145,17 @@ public sealed partial class Host : INodeEffects, INodeObserver
         _leaseTold = null;
         var sequence = Disk.Read();
         Node = _world.Build(this, sequence);
-        _world.Trace(this, $"started boot {Boot.Short:x16} after ring sequence {sequence:x}");
+        _world.Trace(this, $"started incarnation {Boot.Short:x16} after ring sequence {sequence:x}");
         Node.Start(Local, this);
         TellPlan(Node);
         ConnectKeeper();
         AfterInput();
     }
 
-    /// <summary>The process dies: nothing it had in memory survives, writes under way may be torn.</summary>
+    /// <summary>Crashes the daemon. Its memory is lost, and pending disk writes may be torn.</summary>
     public void Crash() => Crash(closesConnections: true);
 
-    /// <summary>The machine has no power until it is started: no program is left on it, and nobody's connection is closed for it.</summary>
+    /// <summary>Cuts the host's power until it is started again. All its processes end, and its peers see no connection close.</summary>
     public void LosePower()
     {
         HasMains = false;
@@ -168,10 +168,10 @@ public sealed partial class Host : INodeEffects, INodeObserver
         Keeper.Clear();
         _isWithoutPower = true;
         foreach (var program in LockPrograms) program.LosePower();
-        _world.Trace(this, "has no power");
+        _world.Trace(this, "lost power");
     }
 
-    /// <summary>The machine had no power at some instant from this one on.</summary>
+    /// <summary>Returns true if the host was powered off at some time since the given instant.</summary>
     public bool WasOffSince(long instant) => _isWithoutPower || StartedMachineAt > instant;
 
     private void Crash(bool closesConnections)
@@ -184,7 +184,7 @@ public sealed partial class Host : INodeEffects, INodeObserver
         if (closesConnections) _world.TellNeighbours(this);
     }
 
-    /// <summary>Asks the node to leave.</summary>
+    /// <summary>Asks the node to leave the cluster cleanly.</summary>
     public void Leave()
     {
         if (Node is not { } node) return;
@@ -194,7 +194,7 @@ public sealed partial class Host : INodeEffects, INodeObserver
         AfterInput();
     }
 
-    /// <summary>An operator puts another key file in place and tells the daemon to read it.</summary>
+    /// <summary>Replaces the cluster key file and makes the daemon reload it, as an operator would.</summary>
     public void ReplaceKeys(IReadOnlyList<ClusterKey> keys)
     {
         Keys = keys;
@@ -204,7 +204,7 @@ public sealed partial class Host : INodeEffects, INodeObserver
         AfterInput();
     }
 
-    /// <summary>The process is not scheduled for a while; its socket fills.</summary>
+    /// <summary>Pauses the daemon as if it were not scheduled. Its socket queue fills meanwhile.</summary>
     public void Pause(long nanoseconds)
     {
         if (!IsRunning) return;
@@ -214,14 +214,14 @@ public sealed partial class Host : INodeEffects, INodeObserver
         WakeLater();
     }
 
-    /// <summary>A pause ends now.</summary>
+    /// <summary>Ends a pause or slowdown of the daemon immediately.</summary>
     public void Resume()
     {
         (BusyUntil, SlowBy) = (0, 0);
         if (IsRunning) Work();
     }
 
-    /// <summary>Submits a message and tells the node that there is no more at hand.</summary>
+    /// <summary>Submits a message the given number of times, and then notifies the node that no more messages are waiting.</summary>
     public SubmitResult Submit(ReadOnlySpan<byte> payload, DeliveryLevel level, int count = 1)
     {
         if (Node is not { } node || _world.Now < BusyUntil) return new SubmitResult(SubmitStatus.NotRunning, 0);
@@ -262,7 +262,7 @@ public sealed partial class Host : INodeEffects, INodeObserver
         else WakeLater();
     }
 
-    /// <summary>The timer was not set anew since.</summary>
+    /// <summary>Returns true if the timer is still set to this time, that is, it has not been rescheduled.</summary>
     internal bool IsNextTick(long at) => at == _tickAt;
 
     internal void Wake()
@@ -292,7 +292,7 @@ public sealed partial class Host : INodeEffects, INodeObserver
         NoteAwake();
         if (DiskFails)
         {
-            // As the daemon does: a failed write is tried again, the node goes on with what it has reserved.
+            // Like the daemon, retry a failed write. Meanwhile the node continues with the ring sequences that it has already reserved.
             _world.Schedule(_world.Now + 1_000_000_000, DueKind.DiskWrite, Position, Generation, 0, null);
             return;
         }
@@ -300,7 +300,7 @@ public sealed partial class Host : INodeEffects, INodeObserver
         AfterInput();
     }
 
-    /// <summary>What the daemon's loop does on waking: a batch of datagrams, its end, the timer, until nothing is left.</summary>
+    /// <summary>Runs the daemon's event loop until the socket queue is empty: a batch of datagrams, the end of the batch, then the timer.</summary>
     private void Work()
     {
         NoteAwake();
@@ -321,7 +321,7 @@ public sealed partial class Host : INodeEffects, INodeObserver
         AfterInput();
     }
 
-    /// <summary>Finds out whether a pause that is over was a long sleep for the node: link_down beyond the moment it wanted to be woken.</summary>
+    /// <summary>After a pause, detects whether the node overslept, that is, woke at least link_down after its next deadline.</summary>
     private void NoteAwake()
     {
         if (_sleepsSince is not { } since || _world.Now < BusyUntil || Node is not { } node) return;
@@ -330,20 +330,20 @@ public sealed partial class Host : INodeEffects, INodeObserver
         if (Local - awake >= _linkDown && !_isLeaving) (_sleptThrough, _deliveredAfterSleep) = (View, null);
     }
 
-    /// <summary>D15: in the view it slept through a node delivers nothing more but what belongs to leaving that view, at the moment it does.</summary>
+    /// <summary>Checks D15: a node that overslept in a view delivers nothing more in that view, except at the instant at which it leaves the view.</summary>
     private void CheckSlept(bool isRegularView)
     {
         if (_sleptThrough is null || _isLeaving) return;
         if (_deliveredAfterSleep < _world.Now)
         {
             throw new PromiseBrokenException(
-                "D15", $"node {Id} slept longer than link_down in view {_sleptThrough.Id} and went on delivering in it, {(_world.Now - _deliveredAfterSleep) / 1e6:F3} ms before it left it");
+                "D15", $"node {Id} was paused longer than link_down in view {_sleptThrough.Id} but continued to deliver in that view, {(_world.Now - _deliveredAfterSleep) / 1e6:F3} ms before it left the view");
         }
         if (isRegularView) _sleptThrough = null;
         else _deliveredAfterSleep = _world.Now;
     }
 
-    /// <summary>Counts what happens at one instant: a node that never lets time pass hangs its daemon.</summary>
+    /// <summary>Counts the events at one instant and throws if there are too many. A node that never lets time advance would hang its daemon.</summary>
     private void NoteProgress(long now, ref (long At, int Count) seen, int max, string what)
     {
         seen = seen.At == now ? (now, seen.Count + 1) : (now, 1);
@@ -380,10 +380,10 @@ public sealed partial class Host : INodeEffects, INodeObserver
         return at;
     }
 
-    /// <summary>In two parts, because nanoseconds times parts per million overflow after a day.</summary>
+    /// <summary>Returns the accumulated clock drift at a time. It is computed in two parts, because nanoseconds times parts per million overflows after a day.</summary>
     private long DriftAt(long time) => (time / 1_000_000 * ClockDriftPpm) + (time % 1_000_000 * ClockDriftPpm / 1_000_000);
 
-    /// <summary>Below this, some hours, 64 bits are enough, and much faster.</summary>
+    /// <summary>Below this time (a few hours), 64-bit arithmetic cannot overflow and is much faster than 128-bit arithmetic.</summary>
     private const long PlainMax = long.MaxValue / 1_000_000;
 
     private void Stop()
@@ -421,7 +421,7 @@ public sealed partial class Host : INodeEffects, INodeObserver
     {
         NoteProgress(_world.Now, ref _viewsNow, ViewsAtOnceMax, "views");
         if (!view.Transitional) CheckSlept(isRegularView: true);
-        if (view.Transitional) _world.History.GroupsKnown(Incarnation, !Node!.Groups.IsSynchronising); // a node that runs installs it
+        if (view.Transitional) _world.History.GroupsKnown(Incarnation, !Node!.Groups.IsSynchronising); // not null: only a running node installs a view
         _world.History.Installed(Incarnation, _world.Now, view.Id, view.Members);
         Views++;
         if (!view.Transitional) NoteAbsent(view);
@@ -436,7 +436,7 @@ public sealed partial class Host : INodeEffects, INodeObserver
     {
         _world.History.Failed(Incarnation, _world.Now, counter);
         _world.MessageFailed?.Invoke(this, counter);
-        _world.Trace(this, $"failed own message {counter}");
+        _world.Trace(this, $"own message {counter} failed");
     }
 
     void INodeEffects.Reserve(ulong upTo)
@@ -459,23 +459,23 @@ public sealed partial class Host : INodeEffects, INodeObserver
     void INodeEffects.Left()
     {
         _world.History.Left(Incarnation, _world.Now);
-        _world.Trace(this, "has left");
+        _world.Trace(this, "left the cluster");
         Stop();
         _world.TellNeighbours(this);
     }
 }
 
-/// <summary>What a machine's disk held at some time.</summary>
+/// <summary>A snapshot of a host's disk.</summary>
 public sealed record DiskImage(IReadOnlyList<ulong?> Reservations, Quorum.QuorumRecord? Quorum)
 {
     public Replication.TableRecord? Tables { get; init; }
 }
 
-/// <summary>A node does the same thing over and over without letting time pass.</summary>
+/// <summary>Thrown when a node repeats an action endlessly without letting time advance.</summary>
 public sealed class LivelockException(string message) : Exception(message);
 
-/// <summary>A promise that is not about histories was broken.</summary>
-/// <param name="id">The deviation of docs/protocol/deviations.md that promises it.</param>
+/// <summary>Thrown when a guarantee that the history checker does not cover is violated.</summary>
+/// <param name="id">The ID of the violated invariant (docs/protocol/invariants.md) or deviation (docs/protocol/deviations.md).</param>
 public sealed class PromiseBrokenException(string id, string message) : Exception(message)
 {
     public string Id { get; } = id;

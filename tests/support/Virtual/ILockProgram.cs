@@ -2,24 +2,24 @@ using Membership.Dlm;
 
 namespace Membership.Virtual;
 
-/// <summary>A program that uses locks, as its machine and those who judge see it: one that draws what it does (<see cref="LockProgram"/>), or one that is told.</summary>
+/// <summary>A simulated lock client, as seen by its host and by the invariant checks. It either acts at random (<see cref="LockProgram"/>) or is scripted.</summary>
 internal interface ILockProgram
 {
-    /// <summary>Locks that were held.</summary>
+    /// <summary>The number of locks that this client has held.</summary>
     int Grants { get; }
 
-    /// <summary>It may act on this name in this mode now; null: it may not.</summary>
+    /// <summary>Returns the mode in which the client may currently use the named lock, or null if it may not use the lock.</summary>
     LockMode? Holds(string name);
 
-    /// <summary>This session of this start of a daemon is its own.</summary>
+    /// <summary>Returns true if the given session of the given daemon run belongs to this client.</summary>
     bool Is(Host daemon, uint session, int generation);
 
-    /// <summary>Its daemon says something.</summary>
+    /// <summary>Handles a lock event from the client's daemon.</summary>
     void Hear(LockEvent news);
 
-    /// <summary>Gives back what it has, and wants nothing more.</summary>
+    /// <summary>Makes the client release its locks and request no more.</summary>
     void End();
 
-    /// <summary>Its machine has no power: it knows nothing any more, and nobody hears of that.</summary>
+    /// <summary>Simulates a power loss of the client's host. The client loses all its state and notifies nobody.</summary>
     void LosePower();
 }

@@ -4,8 +4,8 @@ using Membership.Links;
 
 namespace Membership.Virtual;
 
-/// <summary>A cheap stand-in for AES-GCM: the text stays in clear, the tag is a 128-bit keyed hash of nonce, header and text.</summary>
-/// <remarks>Not secret and not collision-resistant; it finds what faults do to datagrams and what was sealed under another key, at a tenth of the cost.</remarks>
+/// <summary>A cheap replacement for AES-GCM. The content stays unencrypted, and the tag is a 128-bit keyed hash of the nonce, header and content.</summary>
+/// <remarks>The suite provides neither secrecy nor collision resistance. It detects corrupted datagrams and datagrams sealed with another key, at a tenth of the cost.</remarks>
 public sealed class KeyedHashCipherSuite : ICipherSuite
 {
     public ICipher Create(ReadOnlySpan<byte> key) => new Cipher(key);
@@ -45,7 +45,7 @@ public sealed class KeyedHashCipherSuite : ICipherSuite
         }
     }
 
-    /// <summary>64 bits over bytes and their number; also what the simulator compares payloads by.</summary>
+    /// <summary>Computes a 64-bit hash of the bytes and their length. The simulator also uses it to compare payloads.</summary>
     internal static ulong Fold(ulong hash, ReadOnlySpan<byte> bytes)
     {
         hash ^= (ulong)bytes.Length * 0x9E3779B97F4A7C15;
@@ -53,7 +53,7 @@ public sealed class KeyedHashCipherSuite : ICipherSuite
         var tail = bytes[(words.Length * 8)..];
         if (words.Length >= 8)
         {
-            // Four sums side by side: within one, each multiplication waits for the one before it.
+            // Use four independent accumulators for speed: within one accumulator, each multiplication must wait for the previous one.
             var (second, third, fourth) = (hash + 1, hash + 2, hash + 3);
             for (; words.Length >= 4; words = words[4..])
             {

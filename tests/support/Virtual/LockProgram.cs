@@ -3,8 +3,8 @@ using Membership.Node;
 
 namespace Membership.Virtual;
 
-/// <summary>A program of a simulated machine that uses locks: a process of its own with the machine's clock, which freezes at times and acts on a lock for as long as it was told.</summary>
-/// <param name="moves">It leaves its daemon at times, for good, and goes on with its lock at another one.</param>
+/// <summary>A simulated client process that uses locks at random. It runs on its host's clock, freezes occasionally, and uses a lock for as long as the daemon's lease allows.</summary>
+/// <param name="moves">Whether the client occasionally abandons its daemon and resumes its session, with its lock, on another node.</param>
 internal sealed class LockProgram(World world, Host host, SeededRandom random, bool moves) : ILockProgram
 {
     private const long CallDelay = 200_000;
@@ -12,7 +12,7 @@ internal sealed class LockProgram(World world, Host host, SeededRandom random, b
     private const long HeldMax = 800_000_000;
     private const long MoveMax = 2_000_000_000;
 
-    /// <summary>So many programs may have the lock of <see cref="Semaphore"/>.</summary>
+    /// <summary>The number of clients that may hold the <see cref="Semaphore"/> lock at the same time.</summary>
     internal const int Slots = 2;
 
     private const string Semaphore = "workers";
@@ -21,12 +21,12 @@ internal sealed class LockProgram(World world, Host host, SeededRandom random, b
     private static readonly LockMode[] Modes = [LockMode.Exclusive, LockMode.Exclusive, LockMode.Exclusive, LockMode.ProtectedRead, LockMode.ProtectedWrite, LockMode.ConcurrentWrite, LockMode.ConcurrentRead, LockMode.Null];
 
     private readonly SeededRandom _moves = random.Fork(1);
-    private Host? _elsewhere;   // null: it is at the daemon of its machine
+    private Host? _elsewhere;   // null if the client uses its own host's daemon
     private int _generation;
-    private uint _session;   // 0: there is none
+    private uint _session;   // 0 if there is no session
     private SessionId _id;
     private ulong _request;
-    private string? _name;   // null: it wants nothing
+    private string? _name;   // null if no lock is held or requested
     private LockMode? _granted;
     private LockMode? _held;
     private ulong _token;
@@ -36,13 +36,13 @@ internal sealed class LockProgram(World world, Host host, SeededRandom random, b
     private bool _isOpening;
     private bool _isConverting;
     private bool _isEnding;
-    private long? _movesUntil;   // null: it is at one daemon
+    private long? _movesUntil;   // null if no migration is in progress
     private bool _isKnownThere;
 
     /// <inheritdoc/>
     public int Grants { get; private set; }
 
-    /// <summary>Whether several programs may have it at a time.</summary>
+    /// <summary>Returns true if the named lock is a semaphore, which several clients may hold at the same time.</summary>
     internal static bool HasSlots(string name) => name == Semaphore;
 
     /// <inheritdoc/>
@@ -78,14 +78,14 @@ internal sealed class LockProgram(World world, Host host, SeededRandom random, b
         if (news.Session != _id) return;
         if (news.Request != 0 && (news.Request != _request || _name is null))
         {
-            if (moves && news.Kind == LockEventKind.Granted) GiveBack(news.Request);   // it was given back to the last daemon, maybe too late
+            if (moves && news.Kind == LockEventKind.Granted) GiveBack(news.Request);   // the release sent to the previous daemon may have arrived too late
             return;
         }
 
         switch (news.Kind)
         {
             case LockEventKind.Resumed: Arrive(); break;
-            case LockEventKind.Granted when _movesUntil is not null && _held is not null: _isKnownThere = true; break;   // what it was changing into another mode it is changing still
+            case LockEventKind.Granted when _movesUntil is not null && _held is not null: _isKnownThere = true; break;   // a pending mode conversion stays pending
             case LockEventKind.Granted:
                 (_granted, _token, _isConverting, _isKnownThere) = (news.Mode, news.Token, false, true);
                 Begin();
@@ -114,7 +114,7 @@ internal sealed class LockProgram(World world, Host host, SeededRandom random, b
 
         if (_generation != Daemon.Generation || !Daemon.IsRunning)
         {
-            if (_held is null || world.Now >= _validUntil) Forget();   // the daemon is another one: what it has it may use for the rest of its time
+            if (_held is null || world.Now >= _validUntil) Forget();   // the daemon has ended, but a held lock stays usable until its lease expires
             if (_session != 0 || !Daemon.IsRunning) return;
         }
 
@@ -133,7 +133,7 @@ internal sealed class LockProgram(World world, Host host, SeededRandom random, b
             else if (_held is not null && (_isEnding || world.Now >= _heldUntil)) Release();
             else if (_held is not null && !_isConverting && !HasSlots(_name) && random.Chance(0.03)) Convert();
             else if (random.Chance(0.001)) Revoke();
-            else if (_held is null && (_isEnding ? random.Chance(0.1) : random.Chance(0.01))) Release();   // it has waited for long enough
+            else if (_held is null && (_isEnding ? random.Chance(0.1) : random.Chance(0.01))) Release();   // give up waiting
         }
     }
 
@@ -151,7 +151,7 @@ internal sealed class LockProgram(World world, Host host, SeededRandom random, b
                 if (Daemon == daemon && _movesUntil is null && _session == 0) (_session, _generation, _id, _isOpening) = (session, generation, id, false);
             });
         });
-        Later(() => _isOpening = false);   // it is asked again where the daemon is dead or frozen; the first answer counts, and a session that nobody uses ends by itself
+        Later(() => _isOpening = false);   // retry if the daemon is dead or frozen; the first response wins, and an unused session expires
     }
 
     private void Close()
@@ -161,11 +161,11 @@ internal sealed class LockProgram(World world, Host host, SeededRandom random, b
         Forget();
     }
 
-    /// <summary>Hears no more of its daemon, dead or alive. What it has it may use for the rest of its time; then only if another one said in time that it has it still.</summary>
+    /// <summary>Migrates the session and ignores the old daemon from now on, dead or alive. A held lock stays usable until its lease expires, and longer only if the new daemon confirms it in time.</summary>
     private void Move()
     {
         var (former, to, limit) = (_id, world.Hosts[_moves.Next(world.Hosts.Count)], world.Now + MoveMax);
-        Trace($"goes to node {to.Id}");
+        Trace($"migrates to node {to.Id}");
         (_movesUntil, _isKnownThere, _id) = (limit, false, default);
         var generation = to.Generation;
         world.At(world.Now + CallDelay, () => to.TellNode(generation, node =>
@@ -221,19 +221,19 @@ internal sealed class LockProgram(World world, Host host, SeededRandom random, b
         if (HasSlots(name)) mode = LockMode.Exclusive;
         (_name, _request, _granted, _held, _isConverting) = (name, _request + 1, null, null, false);
         var (session, request) = (_session, _request);
-        Trace($"asks for {name} {mode} by {request}");
+        Trace($"requests {name} {mode} (request {request})");
         Tell((node, daemon) => node.AcquireLocks(daemon.Local, session, [new LockOperation.Acquire(session, request, name, mode, waits, keeps, (ushort)(HasSlots(name) ? Slots : 1))], daemon));
     }
 
     private void Release()
     {
         var (session, request) = (_session, _request);
-        Trace($"gives {_name} back");
+        Trace($"releases {_name}");
         (_name, _granted, _held, _isConverting) = (null, null, null, false);
         Tell((node, daemon) => node.ReleaseLock(daemon.Local, session, request, daemon));
     }
 
-    /// <summary>Somebody else wants the lock: it gives it back as if it had only kept it, or says that it uses it.</summary>
+    /// <summary>Responds when another client wants the lock: either releases it, as if it were only cached, or reports that it is in use.</summary>
     private void Answer()
     {
         var (session, request) = (_session, _request);
@@ -245,18 +245,18 @@ internal sealed class LockProgram(World world, Host host, SeededRandom random, b
     {
         var (session, request, mode, waits) = (_session, _request, Modes[random.Next(Modes.Length)], random.Chance(0.8));
         _isConverting = true;
-        _held = LockModes.ModeDuringConversion(_held!.Value, mode);   // from asking on it may act only on what both allow; it holds something
-        Trace($"wants {mode} of {_name}, and acts on {_held}");
+        _held = LockModes.ModeDuringConversion(_held!.Value, mode);   // during a conversion only what both modes allow may be used; not null: the lock is held
+        Trace($"converts {_name} to {mode}, and uses {_held} meanwhile");
         Tell((node, daemon) => node.ConvertLock(daemon.Local, session, new LockOperation.Convert(session, request, mode, waits), daemon));
     }
 
-    /// <summary>An operator takes a lock from somebody.</summary>
+    /// <summary>Revokes the locks of a random session, as an operator would.</summary>
     private void Revoke() => Tell((node, daemon) =>
     {
         var lines = node.Locks.Entries.ToList();
         if (lines.Count == 0) return;
         var session = lines[random.Next(lines.Count)].Session;
-        Trace($"ends session {session.Number} of {session.Node.Value}");
+        Trace($"revokes session {session.Number} of node {session.Node.Value}");
         node.RevokeLocks(daemon.Local, session, daemon);
     });
 
@@ -264,20 +264,20 @@ internal sealed class LockProgram(World world, Host host, SeededRandom random, b
     {
         if (_granted is not { } mode || _isConverting || world.Now >= _validUntil) return;
         if (_held is null) _heldUntil = world.Now + random.Between(1, HeldMax);
-        Trace($"has {_name} {mode}");
+        Trace($"holds {_name} {mode}");
         _held = mode;
         Grants++;
-        world.CheckLock(host, this, _name!, mode, _token);   // it has asked for a name
+        world.CheckLock(host, this, _name!, mode, _token);   // not null: a lock was requested
     }
 
     private void Forget()
     {
-        if (_held is not null) Trace($"has lost {_name}");
+        if (_held is not null) Trace($"lost {_name}");
         (_session, _name, _granted, _held, _isConverting, _validUntil) = (0, null, null, null, false, 0);
         (_elsewhere, _id, _movesUntil) = (null, default, null);
     }
 
-    private void Trace(string does) => world.Trace(host, $"program of session {_session} {does}");
+    private void Trace(string does) => world.Trace(host, $"client of session {_session} {does}");
 
     private void Tell(Action<MembershipNode, Host> tell) => Tell(_generation, tell);
 

@@ -2,37 +2,37 @@ using Membership.Links;
 
 namespace Membership.Virtual;
 
-/// <summary>How the network behaves in a run. Probabilities are per datagram and target; times in nanoseconds.</summary>
+/// <summary>The behaviour of the simulated network. Probabilities apply per datagram and recipient; times are in nanoseconds.</summary>
 public sealed record NetworkOptions
 {
-    /// <summary>One hop without anything in its way.</summary>
+    /// <summary>The base one-way latency.</summary>
     public long Hop { get; init; } = 2_000_000;
 
-    /// <summary>Up to so much more, order kept.</summary>
+    /// <summary>The maximum random delay added to the base latency. Jitter does not reorder datagrams.</summary>
     public long Jitter { get; init; }
 
     public double Loss { get; init; }
 
     public double Duplication { get; init; }
 
-    /// <summary>Chance that a datagram is held back by up to <see cref="ReorderBy"/> while others overtake it.</summary>
+    /// <summary>The probability that a datagram is delayed by up to <see cref="ReorderBy"/> while others overtake it.</summary>
     public double Reordering { get; init; }
 
     public long ReorderBy { get; init; }
 
     public double Corruption { get; init; }
 
-    /// <summary>Chance that, beside a datagram, one recorded earlier is sent again.</summary>
+    /// <summary>The probability that, for each datagram sent, an earlier recorded datagram is replayed.</summary>
     public double Replay { get; init; }
 
-    /// <summary>Chance that a datagram to a dead process brings a port-unreachable back.</summary>
+    /// <summary>The probability that a datagram to a dead daemon triggers a port-unreachable reply.</summary>
     public double Unreachable { get; init; } = 0.5;
 
-    /// <summary>Largest datagram the path carries; larger ones vanish.</summary>
+    /// <summary>The largest datagram that the path carries, in bytes. Larger datagrams are silently dropped.</summary>
     public int PathBytes { get; init; } = 8952;
 }
 
-/// <summary>All paths between all nodes. Decides for each datagram whether, when and how often it arrives.</summary>
+/// <summary>The simulated network between all nodes. It decides whether, when and how often each datagram arrives.</summary>
 public sealed class Network(int nodes, int links, SeededRandom random)
 {
     private const int RecordedMax = 512;
@@ -43,16 +43,16 @@ public sealed class Network(int nodes, int links, SeededRandom random)
     private readonly List<(Datagram Datagram, int To)> _recorded = [];
     private readonly DatagramPool _pool = new();
 
-    /// <summary>How the network behaves from now on.</summary>
+    /// <summary>The current network behaviour. It may be changed during a run.</summary>
     public NetworkOptions Options { get; set; } = new();
 
-    /// <summary>Larger datagrams vanish while a path has shrunk; 0 = not shrunk.</summary>
+    /// <summary>A temporarily reduced path MTU in bytes, above which datagrams are dropped, or 0 if the MTU is not reduced.</summary>
     public int ShrunkPathBytes { get; set; }
 
-    /// <summary>Loss added for a while, for everybody.</summary>
+    /// <summary>A temporary additional loss probability on all paths.</summary>
     public double ExtraLoss { get; set; }
 
-    /// <summary>Asked for each datagram when set: true drops it. For scenarios.</summary>
+    /// <summary>An optional filter for scenarios. It is called with each datagram and its recipient, and returns true to drop the datagram.</summary>
     public Func<Datagram, int, bool>? Drops { get; set; }
 
     public long Sent { get; private set; }
@@ -69,15 +69,15 @@ public sealed class Network(int nodes, int links, SeededRandom random)
 
     public long Replayed { get; private set; }
 
-    /// <summary>Cuts one direction of one link; cuts add up, each needs its own heal.</summary>
+    /// <summary>Blocks (+1) or unblocks (-1) one direction of one link. Blocks are counted, so each must be removed separately.</summary>
     public void Cut(int from, int to, int link, int change) => _cuts[Path(from, to, link)] += change;
 
-    /// <summary>Frames of a node reach nobody, all else does; adds up as cuts do. Without effect where the text is not in clear.</summary>
+    /// <summary>Starts (+1) or stops (-1) dropping a node's data frames, while its other datagrams still arrive. Calls are counted. Has no effect on encrypted datagrams.</summary>
     public void LoseFrames(int from, int change) => _framesLost[from] += change;
 
     public bool IsCut(int from, int to, int link) => _cuts[Path(from, to, link)] > 0;
 
-    /// <summary>True when no link leads from one to the other.</summary>
+    /// <summary>Returns true if all links from one node to the other are blocked.</summary>
     public bool IsCut(int from, int to)
     {
         for (var link = 0; link < links; link++)
@@ -87,7 +87,7 @@ public sealed class Network(int nodes, int links, SeededRandom random)
         return true;
     }
 
-    /// <summary>All cuts and disturbances end.</summary>
+    /// <summary>Removes all link blocks and temporary faults.</summary>
     public void HealAll()
     {
         Array.Clear(_cuts);
@@ -96,7 +96,7 @@ public sealed class Network(int nodes, int links, SeededRandom random)
         ExtraLoss = 0;
     }
 
-    /// <summary>Takes what a node transmits and schedules what arrives.</summary>
+    /// <summary>Accepts the datagrams that a node transmits and schedules their arrival.</summary>
     internal void Send(World world, int from, LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
     {
         for (var start = 0; start < datagrams.Length; start += segmentBytes)
@@ -110,7 +110,7 @@ public sealed class Network(int nodes, int links, SeededRandom random)
         }
     }
 
-    /// <summary>Puts bytes of nobody's on the way to a node.</summary>
+    /// <summary>Injects a datagram that no node has transmitted.</summary>
     internal void Inject(World world, int pretendedFrom, byte link, int to, ReadOnlySpan<byte> bytes)
     {
         var datagram = _pool.Rent(pretendedFrom, link, bytes);
@@ -118,7 +118,7 @@ public sealed class Network(int nodes, int links, SeededRandom random)
         datagram.Release();
     }
 
-    /// <summary>Sends some recorded datagrams again, to whom they were meant for or to somebody else.</summary>
+    /// <summary>Replays recorded datagrams, to their original recipient or to a random node.</summary>
     internal void ReplayRecorded(World world, int count)
     {
         for (var i = 0; i < count && _recorded.Count > 0; i++)

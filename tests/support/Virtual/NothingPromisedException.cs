@@ -1,4 +1,4 @@
 namespace Membership.Virtual;
 
-/// <summary>A run has come to where older versions promise nothing, and cannot be mended: what follows proves nothing.</summary>
+/// <summary>Thrown when a run reaches a state for which older protocol versions give no guarantee and which cannot be repaired. The rest of the run would prove nothing.</summary>
 public sealed class NothingPromisedException(string message) : Exception(message);

@@ -3,21 +3,21 @@ using Membership.Replication;
 
 namespace Membership.Virtual;
 
-/// <summary>Remembers what operators asked for and were told to be done, and finds it in every later table (I43).</summary>
-/// <param name="world">Whose clock it goes by.</param>
+/// <summary>Records operator start and stop commands, and checks that every later resource table reflects the acknowledged ones (I43).</summary>
+/// <param name="world">The simulation that provides the clock.</param>
 internal sealed class OperatorWords(World world)
 {
-    /// <summary>After the end of a process the others may still order what it had said.</summary>
+    /// <summary>How long after a daemon ends, in nanoseconds, the other nodes may still order a command that it submitted.</summary>
     private const long Aftermath = 10_000_000_000;
 
     private readonly List<Word> _words = [];
 
-    /// <summary>One wish that a resource be stopped, or not.</summary>
+    /// <summary>An operator command to stop or start a resource.</summary>
     private sealed record Word(Host Host, int Generation, ulong Number, string Resource, bool IsStopped, long Said)
     {
         public long Settled { get; set; } = long.MaxValue;
 
-        /// <summary>Of the primary view in which it was told to be done; 0: it never was.</summary>
+        /// <summary>The era of the primary view in which the command was acknowledged, or 0 if it never was.</summary>
         public ulong Era { get; set; }
     }
 
@@ -32,13 +32,13 @@ internal sealed class OperatorWords(World world)
         if (_words.Find(word => word.Host == host && word.Generation == host.Generation && word.Number == number) is { } done) (done.Settled, done.Era) = (world.Now, place.Era);
     }
 
-    /// <summary>A process has ended: nobody will tell what became of its words.</summary>
+    /// <summary>Records that a daemon has ended, so the outcome of its pending commands will never be reported.</summary>
     public void Ended(Host host)
     {
         foreach (var word in _words.Where(word => word.Host == host && word.Settled == long.MaxValue)) word.Settled = world.Now + Aftermath;
     }
 
-    /// <summary>A primary view has begun at a node: all that was done in earlier ones is in its table, unless something said since, or at the same time, may have changed it.</summary>
+    /// <summary>Checks at the start of a primary view that the table reflects the commands acknowledged in earlier views, unless a later or concurrent command may have overridden them.</summary>
     public void Check(Host host, FailoverState state)
     {
         foreach (var resource in state.Resources)
@@ -47,7 +47,7 @@ internal sealed class OperatorWords(World world)
             if (words.Where(word => word.Era > 0 && word.Era < state.Place.Era).MaxBy(word => word.Said) is not { } last) continue;
             if (resource.IsStopped == last.IsStopped || words.Exists(word => word.IsStopped != last.IsStopped && word.Settled > last.Said)) continue;
             throw new PromiseBrokenException(
-                "I43", $"node {host.Id} has {resource.Spec.Name} {(resource.IsStopped ? "stopped" : "wanted")} in era {state.Place.Era:x}, and node {last.Host.Id} was told the opposite to be done in era {last.Era:x}");
+                "I43", $"node {host.Id} has {resource.Spec.Name} {(resource.IsStopped ? "stopped" : "enabled")} in era {state.Place.Era:x}, but node {last.Host.Id} acknowledged the opposite command in era {last.Era:x}");
         }
     }
 }

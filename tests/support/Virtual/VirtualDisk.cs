@@ -1,23 +1,23 @@
 namespace Membership.Virtual;
 
-/// <summary>The state file of one node: two generations, of which a crash can damage the one being written.</summary>
+/// <summary>A node's simulated ring sequence file. It has two generations, and a crash can corrupt the one that is being written.</summary>
 public sealed class VirtualDisk
 {
-    /// <summary>How far ahead a start goes when a generation is unreadable: it may hold a reservation that was used.</summary>
+    /// <summary>How many ring sequences a start skips if a generation is unreadable, because that generation may hold a reservation that was used.</summary>
     public const ulong UnreadableSkip = 2 * 1024;
 
     private readonly ulong?[] _generations = [0, 0];
     private int _writing = -1;
     private ulong _value;
 
-    /// <summary>Begins to write; the older generation is overwritten.</summary>
+    /// <summary>Starts a write, which overwrites the older generation.</summary>
     public void Begin(ulong upTo)
     {
         _writing = Newest == 0 ? 1 : 0;
         _value = upTo;
     }
 
-    /// <summary>The write reached the disk.</summary>
+    /// <summary>Completes the pending write and returns the value written.</summary>
     public ulong End()
     {
         _generations[_writing] = _value;
@@ -25,31 +25,31 @@ public sealed class VirtualDisk
         return _value;
     }
 
-    /// <summary>The process died: a write under way is lost, with or without damage to the generation it wrote to.</summary>
+    /// <summary>Simulates a daemon crash. A pending write is lost and optionally corrupts the generation that it was writing.</summary>
     public void Crash(bool isDamaged)
     {
         if (_writing >= 0 && isDamaged) _generations[_writing] = null;
         _writing = -1;
     }
 
-    /// <summary>The disk was replaced.</summary>
+    /// <summary>Replaces the disk with an empty one.</summary>
     public void Replace()
     {
         _generations[0] = _generations[1] = 0;
         _writing = -1;
     }
 
-    /// <summary>A copy of what is on the disk, for a restore of something older later.</summary>
+    /// <summary>Returns a snapshot of the disk contents, so that a test can later roll the disk back.</summary>
     public IReadOnlyList<ulong?> Image() => [.. _generations];
 
-    /// <summary>Something older is put back.</summary>
+    /// <summary>Rolls the disk back to an earlier snapshot.</summary>
     public void Restore(IReadOnlyList<ulong?> image)
     {
         (_generations[0], _generations[1]) = (image[0], image[1]);
         _writing = -1;
     }
 
-    /// <summary>The highest ring sequence that an earlier start may have used.</summary>
+    /// <summary>Returns the highest ring sequence that an earlier daemon run may have used.</summary>
     public ulong Read()
     {
         var newest = _generations[Newest] ?? 0;

@@ -9,7 +9,7 @@ using Membership.Totem;
 
 namespace Membership.Virtual;
 
-/// <summary>What all nodes of a run share.</summary>
+/// <summary>The settings that all nodes of a simulation run share.</summary>
 public sealed record WorldOptions
 {
     public int Nodes { get; init; } = 5;
@@ -18,7 +18,7 @@ public sealed record WorldOptions
 
     public LinkPolicy Policy { get; init; } = LinkPolicy.Passive;
 
-    /// <summary>Priority of each link; empty: all are equal.</summary>
+    /// <summary>The priority of each link. If the list is empty, all links have equal priority.</summary>
     public IReadOnlyList<int> LinkPriorities { get; init; } = [];
 
     public TimeSpan Token { get; init; } = TimeSpan.FromMilliseconds(1000);
@@ -29,71 +29,71 @@ public sealed record WorldOptions
 
     public int PostTokenBytes { get; init; }
 
-    /// <summary>Things due at the same instant happen in an order drawn from the seed instead of the order they were scheduled in.</summary>
+    /// <summary>If true, events due at the same instant run in a seeded random order instead of the order in which they were scheduled.</summary>
     public bool ShufflesTies { get; init; }
 
     public IReadOnlyList<ulong> Votes { get; init; } = [];
 
-    /// <summary>Largest datagram that is ever tried, in bytes.</summary>
+    /// <summary>The largest datagram size that the nodes try, in bytes.</summary>
     public int DatagramBytesMax { get; init; } = 8952;
 
-    /// <summary>Frames that may be in flight and not yet stable; a power of two. Half of it holds what is sent in one visit and two rotations.</summary>
+    /// <summary>The maximum number of frames that are in flight and not yet stable; a power of two. Half the window must hold the frames of one token visit and two rotations.</summary>
     public int WindowFrames { get; init; } = 16384;
 
-    /// <summary>Bytes that all members together may send in one rotation.</summary>
+    /// <summary>The number of bytes that all members together may send in one token rotation.</summary>
     public int WindowBytes { get; init; } = 512 * 1024;
 
-    /// <summary>Bytes that one member may send in one visit of the token.</summary>
+    /// <summary>The number of bytes that one member may send in one token visit.</summary>
     public int VisitBytes { get; init; } = 192 * 1024;
 
-    /// <summary>Largest message, in bytes.</summary>
+    /// <summary>The maximum message size in bytes.</summary>
     public int MessageBytesMax { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>Bytes that may wait for the token.</summary>
+    /// <summary>The maximum number of bytes that may be queued while waiting for the token.</summary>
     public int QueueBytesMax { get; init; } = 32 * 1024 * 1024;
 
-    /// <summary>How quorum is decided, but for whose node it is; null: a majority of one vote each.</summary>
+    /// <summary>The quorum settings; the node's own ID is replaced for each host. Null means a majority with one vote per node.</summary>
     public QuorumOptions? Quorum { get; init; }
 
-    /// <summary>What the programs of one node have said about locks, and is not ordered yet, may be so much.</summary>
+    /// <summary>The maximum number of lock operations that one node's clients may have submitted but not yet had ordered.</summary>
     public int LockOperationsMax { get; init; } = 65536;
 
-    /// <summary>What the cluster runs for its users.</summary>
+    /// <summary>The resources that the cluster manages.</summary>
     public IReadOnlyList<ResourceSpec> Resources { get; init; } = [];
 
-    /// <summary>How slow keepers and programs are; null: they do at once what they are told.</summary>
+    /// <summary>The delays of keepers and resource processes. If null, they execute commands immediately.</summary>
     public KeeperHabits? Keepers { get; init; }
 
-    /// <summary>What cuts the power of machines, and what resets them; null: nothing does.</summary>
+    /// <summary>The fence devices and watchdogs of the hosts, or null if there are none.</summary>
     public PowerHabits? Power { get; init; }
 }
 
-/// <summary>What a history is told instead of the truth. Whoever judges it has to notice.</summary>
+/// <summary>Falsifies the events recorded in the history, to test that the invariant checker detects violations.</summary>
 public sealed record Distortion
 {
-    /// <summary>How often a delivery is told; the truth is 1.</summary>
+    /// <summary>Returns how many times a delivery is recorded. The correct value is 1.</summary>
     public Func<Host, Delivery, int>? TimesDelivered { get; init; }
 
-    /// <summary>The verdict that is told.</summary>
+    /// <summary>Returns the quorum state to record instead of the real one.</summary>
     public Func<Host, QuorumState, QuorumState>? Quorum { get; init; }
 
-    /// <summary>False: a change of a group is kept back.</summary>
+    /// <summary>Returns false to omit a group membership change from the history.</summary>
     public Func<Host, GroupChange, bool>? TellsGroupChange { get; init; }
 }
 
-/// <summary>Hears of deliveries.</summary>
+/// <summary>A callback for each message that a host delivers.</summary>
 public delegate void DeliveryListener(Host host, in Delivery delivery);
 
-/// <summary>A whole cluster in virtual time on one thread: hosts, network and the history they write. Everything follows from the seed.</summary>
+/// <summary>A complete simulated cluster that runs in virtual time on one thread: the hosts, the network and the recorded history. The seed determines the whole run.</summary>
 public sealed partial class World
 {
-    /// <summary>Proposed rings that outlive a segment of the history: one of them may be about to recover.</summary>
+    /// <summary>The number of proposed rings that are kept when a history segment ends, because one of them may be about to start recovery.</summary>
     private const int ProposalsKept = 256;
 
     private static readonly byte[] ClusterSecret = [.. Enumerable.Range(1, 32).Select(value => (byte)value)];
     private static readonly byte[] ForeignSecret = [.. Enumerable.Range(101, 32).Select(value => (byte)value)];
 
-    /// <summary>The key ring that every machine has until it is given another.</summary>
+    /// <summary>The cluster keys that every host has until they are replaced.</summary>
     public static readonly IReadOnlyList<ClusterKey> FirstKeys = [new ClusterKey(1, true, [.. ClusterSecret])];
 
     private readonly WorldOptions _options;
@@ -105,7 +105,7 @@ public sealed partial class World
     private long _callNumber;
     private ulong _tie;
 
-    /// <param name="agenda">Where what is pending waits; null: it happens by time.</param>
+    /// <param name="agenda">Holds the pending events. If null, events run in time order.</param>
     public World(WorldOptions options, ulong seed, ICipherSuite ciphers, IAgenda? agenda = null)
     {
         (_options, _ciphers, _agenda) = (options, ciphers, agenda ?? new EventQueue());
@@ -125,18 +125,18 @@ public sealed partial class World
 
     internal KeeperHabits? Keepers => _options.Keepers;
 
-    /// <summary>There is something for keepers to do.</summary>
+    /// <summary>True if the run has resources for the keepers to manage.</summary>
     public bool HasResources => _options.Resources.Count > 0;
 
-    /// <summary>What operators said, where it has to last: null where a disk may be lost, or two sides may be quorate.</summary>
+    /// <summary>Checks that operator commands are durable. Null in runs where a disk may be lost or two partitions may be quorate.</summary>
     internal OperatorWords? Words { get; private set; }
 
-    /// <summary>From here on the words of operators are looked for in every table (I43).</summary>
+    /// <summary>Starts checking that every resource table reflects the acknowledged operator commands (I43).</summary>
     public void KeepWords() => Words = new OperatorWords(this);
 
     public HistoryChecker History { get; private set; } = new();
 
-    /// <summary>Checks the history so far and drops it, so that a run of days needs bounded memory. False: the cluster is too busy now.</summary>
+    /// <summary>Checks the history so far and discards it, so that a run of several days needs bounded memory. Returns false if the cluster is currently too busy for that.</summary>
     public bool TryEndHistorySegment()
     {
         if (!History.CanEndSegment) return false;
@@ -146,45 +146,45 @@ public sealed partial class World
         return true;
     }
 
-    /// <summary>Nanoseconds since the run began.</summary>
+    /// <summary>The virtual time in nanoseconds since the run began.</summary>
     public long Now { get; private set; }
 
-    /// <summary>Folds every event in the order it happened: two runs with one seed agree on it.</summary>
+    /// <summary>A hash of all events in execution order. Two runs with the same seed have the same hash.</summary>
     public ulong TraceHash { get; private set; }
 
     public long EventsDone { get; private set; }
 
-    /// <summary>What happened to groups, at all processes there were.</summary>
+    /// <summary>Counters of process group activity over all daemon runs.</summary>
     public GroupTally GroupTally => new(History.GroupChanges, History.GroupDeliveries, Hosts.Sum(host => host.Synchronisations), Hosts.Sum(host => host.SynchronisationsCut));
 
-    /// <summary>Gets a line for everything that happens, when set.</summary>
+    /// <summary>If set, receives one trace line for each event.</summary>
     public Action<string>? TraceSink { get; set; }
 
-    /// <summary>Called when a step of the plan is due.</summary>
+    /// <summary>Called when a step of the fault plan begins (true) or ends (false).</summary>
     public Action<int, bool>? StepDue { get; set; }
 
-    /// <summary>Called for each fact a node reports.</summary>
+    /// <summary>Called for each log event that a node reports.</summary>
     public Action<Host, NodeLogEvent>? FactReported { get; set; }
 
-    /// <summary>Called for each delivery. The payload is copied only for those who ask.</summary>
+    /// <summary>Called for each message delivery. The payload is copied only if this callback is set.</summary>
     public Action<Host, Delivery, byte[]>? MessageDelivered { get; set; }
 
-    /// <summary>Called for each delivery, without its payload.</summary>
+    /// <summary>Called for each message delivery, without the payload.</summary>
     public DeliveryListener? Heard { get; set; }
 
-    /// <summary>Changes what the history is told, for tests of those who judge it; null: the truth.</summary>
+    /// <summary>Falsifies the recorded history to test the invariant checker. If null, the real events are recorded.</summary>
     public Distortion? Distortion { get; set; }
 
-    /// <summary>Called for each message its own node gave up.</summary>
+    /// <summary>Called for each message that its sending node reports as failed.</summary>
     public Action<Host, ulong>? MessageFailed { get; set; }
 
     /// <summary>Called whenever a node reports the state of the resources.</summary>
     public Action<Host, FailoverState>? ResourcesChanged { get; set; }
 
-    /// <summary>Called for each view.</summary>
+    /// <summary>Called for each view that a node installs.</summary>
     public Action<Host, View>? ViewInstalled { get; set; }
 
-    /// <summary>Processes what is due next. False when nothing is due any more.</summary>
+    /// <summary>Processes the next event. Returns false if no event is pending.</summary>
     public bool DoNext()
     {
         if (_agenda.Count == 0) return false;
@@ -192,7 +192,7 @@ public sealed partial class World
         return true;
     }
 
-    /// <summary>Processes one thing that was taken from the agenda, on time or late: time never runs back.</summary>
+    /// <summary>Processes one event taken from the scheduler, on time or late. Virtual time never moves backwards.</summary>
     public void Do(in Due due)
     {
         Now = Math.Max(Now, due.At);
@@ -208,11 +208,11 @@ public sealed partial class World
             case DueKind.Step: StepDue?.Invoke(due.Node, true); break;
             case DueKind.Call: TakeCall(due.Argument)(); break;
             case DueKind.StepEnd: StepDue?.Invoke(due.Node, false); break;
-            default: break; // due to a process that is gone
+            default: break; // the event belongs to a daemon run that has ended
         }
     }
 
-    /// <summary>True for what would do nothing any more: its process is gone, or the timer was set anew.</summary>
+    /// <summary>Returns true if an event would have no effect, because its daemon run has ended or its timer was rescheduled.</summary>
     public bool IsVoid(in Due due) => due.Kind switch
     {
         DueKind.Tick => !IsCurrent(due) || !Hosts[due.Node].IsNextTick(due.Argument),
@@ -220,7 +220,7 @@ public sealed partial class World
         _ => false,
     };
 
-    /// <summary>Processes everything due up to a time; stops early when a violation was found or <paramref name="until"/> says so.</summary>
+    /// <summary>Processes all events up to a time. Stops early if a violation is found or <paramref name="until"/> returns true.</summary>
     public bool RunTo(long time, Func<bool>? until = null)
     {
         while (_agenda.Count > 0 && _agenda.NextAt <= time)
@@ -233,7 +233,7 @@ public sealed partial class World
         return until is null;
     }
 
-    /// <summary>Calls something at a time, for what is too rare to have a kind of its own.</summary>
+    /// <summary>Schedules a callback at a virtual time. Used for events that are too rare to have their own event kind.</summary>
     internal void At(long at, Action call)
     {
         _calls.Add(++_callNumber, call);
@@ -243,13 +243,13 @@ public sealed partial class World
     private Action TakeCall(long number)
     {
         _calls.Remove(number, out var call);
-        return call!; // scheduled once, under its own number
+        return call!; // not null: each callback is scheduled once, under a unique number
     }
 
-    /// <summary>Sends recorded bytes to a node again, as from the node that sent them first.</summary>
+    /// <summary>Replays a recorded datagram to a node, with the original sender's address.</summary>
     public void Replay(int from, byte link, int to, ReadOnlySpan<byte> bytes) => Network.Inject(this, from, link, to, bytes);
 
-    /// <summary>Schedules something; what is due at the same time happens in this order, or in a drawn one.</summary>
+    /// <summary>Schedules an event. Events due at the same time run in scheduling order, or in random order if ties are shuffled.</summary>
     internal void Schedule(long at, DueKind kind, int node, int generation, long argument, Datagram? datagram)
     {
         var tie = ++_tie;
@@ -260,7 +260,7 @@ public sealed partial class World
     internal MembershipNode Build(Host host, ulong ringSequence) =>
         new(Start(host, ringSequence) with { Tables = host.TablesOnDisk }, _ciphers);
 
-    /// <summary>A node of the same configuration under another key, for an intruder.</summary>
+    /// <summary>Creates a node with the same configuration but a different cluster key, to simulate an intruder.</summary>
     internal MembershipNode BuildForeign(NodeId id) =>
         new(new NodeStartOptions(
             LinkOptions(id, Nodes, _options.LinkDown, [new ClusterKey(1, true, [.. ForeignSecret])]), TotemOptions(id, Nodes, FileOf(id)), FileOf(id), null, new CpgOptions { Self = id },
@@ -273,10 +273,10 @@ public sealed partial class World
         return new NodeStartOptions(
             LinkOptions(host.Id, host.Table, rules.LinkDown, host.Keys), TotemOptions(host.Id, host.Table, rules), host.File with { Self = host.Id, SupportedProtocolVersion = host.KnowsRules }, record, new CpgOptions { Self = host.Id }, host.Boot, ringSequence,
             ringSequence, (int)(_random.NextUInt64() >> 33))
-        { Resources = _options.Resources, SnapshotChunkBytes = 100, LockOperationsMax = _options.LockOperationsMax, Decisions = host.BeginDecisions() };   // so that the simulated tables have several
+        { Resources = _options.Resources, SnapshotChunkBytes = 100, LockOperationsMax = _options.LockOperationsMax, Decisions = host.BeginDecisions() };   // small chunks, so that a simulated table snapshot spans several
     }
 
-    /// <summary>What the file of each machine says at first.</summary>
+    /// <summary>Returns the initial configuration file of a node.</summary>
     public QuorumOptions FileOf(NodeId id) => (_options.Quorum ?? new QuorumOptions { Self = id, Voters = [.. Nodes.Nodes(Nodes.All).Select(node => new Voter(node, 1))] }) with
     {
         Self = id,
@@ -297,7 +297,7 @@ public sealed partial class World
         DatagramBytesMax = _options.DatagramBytesMax,
     };
 
-    /// <summary>With the timing of the run; after a reload with a profile whose consensus is 1.2 x token.</summary>
+    /// <summary>Creates the ring options with the run's timeouts. After a reload has changed the lease, the consensus timeout is 1.2 x the token timeout.</summary>
     internal TotemOptions TotemOptions(NodeId id, NodeTable nodes, QuorumOptions rules)
     {
         var token = rules.Lease == _options.Token + _options.Consensus ? _options.Token : rules.Lease / 2.2;
@@ -315,7 +315,7 @@ public sealed partial class World
         }.WithProfile(token, rules.Lease - token, rules.LinkDown);
     }
 
-    /// <summary>Ring neighbours of a process that ended see their tripwire close, unless the network keeps it from them.</summary>
+    /// <summary>Closes the tripwires (idle TCP connections that detect a crash) of an ended daemon's ring neighbours, unless a partition hides the close from them.</summary>
     internal void TellNeighbours(Host gone)
     {
         foreach (var host in Hosts)

@@ -2,8 +2,8 @@ using System.Numerics;
 
 namespace Membership.Virtual;
 
-/// <summary>xoshiro256** (Blackman and Vigna), seeded by SplitMix64: the same numbers on every machine and runtime.</summary>
-/// <remarks>A value: whoever copies it copies its place in the stream.</remarks>
+/// <summary>The xoshiro256** generator (Blackman and Vigna), seeded by SplitMix64. It yields the same numbers on every platform and runtime.</summary>
+/// <remarks>This is a mutable struct: a copy continues independently from the same position in the stream.</remarks>
 public struct Xoshiro256
 {
     private const ulong Golden = 0x9E3779B97F4A7C15;
@@ -11,19 +11,19 @@ public struct Xoshiro256
 
     private ulong _a, _b, _c, _d;
 
-    /// <summary>The stream of a seed.</summary>
+    /// <summary>Creates the random stream for a seed.</summary>
     public Xoshiro256(ulong seed) => (_a, _b, _c, _d) = (Spread(ref seed), Spread(ref seed), Spread(ref seed), Spread(ref seed));
 
-    /// <summary>The stream of one number of a seed: any of them can be made again alone.</summary>
+    /// <summary>Creates one of the numbered streams of a seed. Each stream can be reproduced without the others.</summary>
     public Xoshiro256(ulong seed, ulong number)
         : this(seed ^ (number * NameFactor))
     {
     }
 
-    /// <summary>Seed of another stream: it depends on this one's place and the name only.</summary>
+    /// <summary>Derives the seed of another stream from this stream's current state and the given ID.</summary>
     public readonly ulong SeedOf(ulong name) => _a ^ (name * NameFactor) ^ _d;
 
-    /// <summary>The next 64 bits.</summary>
+    /// <summary>Returns the next 64 random bits.</summary>
     public ulong NextUInt64()
     {
         var result = BitOperations.RotateLeft(_b * 5, 7) * 9;
@@ -37,10 +37,10 @@ public struct Xoshiro256
         return result;
     }
 
-    /// <summary>0 to <paramref name="end"/> - 1.</summary>
+    /// <summary>Returns a random integer from 0 to <paramref name="end"/> - 1.</summary>
     public int Next(int end) => (int)Math.BigMul(NextUInt64(), (ulong)end, out _);
 
-    /// <summary>A number for a name.</summary>
+    /// <summary>Returns a stable 64-bit hash of a name.</summary>
     public static ulong Hash(string name)
     {
         var hash = Golden;

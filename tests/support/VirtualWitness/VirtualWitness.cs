@@ -9,7 +9,7 @@ using WitnessAnswer = Membership.Quorum.WitnessResponse;
 
 namespace Membership.Virtual.Witness;
 
-/// <summary>The witness's rule and the nodes' leases, as the daemons run them, with a network between them whose every message is pending like all else.</summary>
+/// <summary>A simulated witness. It runs the daemon's real arbitration and lease code, and schedules each message between them as a simulation event.</summary>
 public sealed class VirtualWitness
 {
     private const long Hop = 2_000_000;
@@ -22,10 +22,10 @@ public sealed class VirtualWitness
     private GrantRecord? _disk;
     private ulong _sessions;
 
-    /// <summary>A witness that has run for long enough to have forgotten nothing; every running machine begins a session.</summary>
-    /// <param name="world">Each of its machines has one vote.</param>
-    /// <param name="algorithm">How it decides.</param>
-    /// <param name="votes">What it adds.</param>
+    /// <summary>Creates a witness that is past its startup wait. Every running node opens a session with it.</summary>
+    /// <param name="world">The simulated cluster, in which each node has one vote.</param>
+    /// <param name="algorithm">The algorithm by which the witness chooses a partition.</param>
+    /// <param name="votes">The number of votes that the witness grants.</param>
     public VirtualWitness(World world, WitnessAlgorithm algorithm, ulong votes)
     {
         _world = world;
@@ -35,9 +35,9 @@ public sealed class VirtualWitness
         foreach (var seat in _seats) Tick(seat);
     }
 
-    private Instant Now => new(_world.Now + 1_000_000_000_000); // instants before the start of the world must not be before time began
+    private Instant Now => new(_world.Now + 1_000_000_000_000); // offset, so that instants before the start of the run are not negative
 
-    /// <summary>A machine loses the witness, or finds it again.</summary>
+    /// <summary>Sets whether a node can reach the witness.</summary>
     public void Reach(int position, bool canReach)
     {
         _seats[position].CanReach = canReach;
@@ -49,7 +49,7 @@ public sealed class VirtualWitness
         foreach (var seat in _seats) seat.CanReach = true;
     }
 
-    /// <summary>The witness's process dies and starts again with what it wrote, or on a new disk.</summary>
+    /// <summary>Crashes and restarts the witness, with its persisted grant or with a new, empty disk.</summary>
     public void Restart(bool hasDisk = true)
     {
         foreach (var seat in _seats) DropSession(seat);
@@ -57,16 +57,16 @@ public sealed class VirtualWitness
         _rule = new WitnessCluster(Now, _disk);
     }
 
-    /// <summary>The client of a machine does nothing for a while, as when it waits for a disk: it neither hears nor says anything, and ends no lease.</summary>
+    /// <summary>Stalls a node's witness client, as if it were waiting for a disk. Meanwhile it receives nothing, sends nothing and expires no lease.</summary>
     public void Hang(int position, long duration) => _seats[position].HangsUntil = Math.Max(_seats[position].HangsUntil, _world.Now + duration);
 
-    /// <summary>All clients go on.</summary>
+    /// <summary>Resumes all stalled witness clients.</summary>
     public void EndHangs()
     {
         foreach (var seat in _seats) seat.HangsUntil = 0;
     }
 
-    /// <summary>What the client of the witness does at its pace and with each view: a lease that ends, a session that is silent, a report that is due.</summary>
+    /// <summary>Runs a witness client's periodic work: observes the view, expires the lease, drops a silent session and sends a due report.</summary>
     private void Tick(Seat seat)
     {
         if (_world.Now >= seat.HangsUntil) Work(seat);
@@ -83,7 +83,7 @@ public sealed class VirtualWitness
             return;
         }
         if (seat.Generation != host.Generation) seat.Start(host.Generation);
-        var lease = seat.Lease!; // it was started
+        var lease = seat.Lease!; // not null: the client has been started
         if (host.View is { } view && lease.Observe(new ViewObservation(view, seat.WasQuorate, node.Quorum) { Era = host.Era, VotingNumber = TermsOf(host) })) seat.HasTold = false;
         seat.WasQuorate = node.Quorum.IsQuorate;
         lease.Expire(Now + WitnessClient.TickInterval);
@@ -93,18 +93,18 @@ public sealed class VirtualWitness
         Tell(seat, lease);
     }
 
-    /// <summary>Newest number of terms on the disk of a machine.</summary>
+    /// <summary>Returns the newest voting configuration number on a host's disk.</summary>
     private static ulong TermsOf(Host host) => host.QuorumOnDisk is { } record ? record.Pending.Aggregate(record.Voting.Number, (newest, pending) => Math.Max(newest, pending.Number)) : 0;
 
     private void Tell(Seat seat, WitnessLease lease)
     {
         TellBelief(seat, lease);
         if (lease.VotingNumber == 0 || seat.ToldTerms == (lease.Ring, lease.VotingNumber)) return;
-        seat.ToldTerms = (lease.Ring, lease.VotingNumber);   // quorum forgets them with the view
+        seat.ToldTerms = (lease.Ring, lease.VotingNumber);   // quorum forgets the number at each view change
         seat.Host.TellWitnessTerms(lease.VotingNumber);
     }
 
-    /// <summary>Also after each renewal: the node ends a grant by itself, by its own clock.</summary>
+    /// <summary>Passes the witness response to the node when it changes, and after each renewal, because the node expires a grant on its own clock.</summary>
     private void TellBelief(Seat seat, WitnessLease lease)
     {
         if (seat.HasTold && seat.Told == (lease.CurrentResponse, lease.ExpiresAt)) return;
@@ -115,7 +115,7 @@ public sealed class VirtualWitness
     private void Connect(Seat seat, WitnessLease lease)
     {
         var session = ++_sessions;
-        var hello = seat.Hello!; // it was started
+        var hello = seat.Hello!; // not null: the client has been started
         seat.Session = session;
         lease.BeginSession(Now);
         Send(seat, () => _rule.Connect(Now, session, hello));
@@ -138,7 +138,7 @@ public sealed class VirtualWitness
 
     private void OnReport(Seat seat, ulong session, WitnessReport report)
     {
-        if (WitnessCodec.FromProto(report, seat.Hello!, out _) is { } read && _rule.Report(Now, session, report.Number, read, report.GrantEpoch) is not null) _rule.Disconnect(session); // it was started
+        if (WitnessCodec.FromProto(report, seat.Hello!, out _) is { } read && _rule.Report(Now, session, report.Number, read, report.GrantEpoch) is not null) _rule.Disconnect(session); // not null: the client has been started
         Evaluate();
     }
 
@@ -168,14 +168,14 @@ public sealed class VirtualWitness
         Tell(seat, lease);
     }
 
-    /// <summary>One machine's end.</summary>
+    /// <summary>The state of one node's witness client.</summary>
     private sealed class Seat(Host host, WitnessAlgorithm algorithm, ulong votes, IReadOnlyDictionary<ushort, ulong> voters)
     {
         public Host Host { get; } = host;
 
         public bool CanReach { get; set; } = true;
 
-        /// <summary>Its client does nothing before this time.</summary>
+        /// <summary>The time until which the client is stalled.</summary>
         public long HangsUntil { get; set; }
 
         public int Generation { get; set; } = -1;

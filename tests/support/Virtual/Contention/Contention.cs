@@ -1,26 +1,26 @@
 namespace Membership.Virtual;
 
-/// <summary>What programs of a run do with locks when there are many.</summary>
+/// <summary>The settings for a run in which many clients contend for locks.</summary>
 public sealed record Contention
 {
-    /// <summary>Programs on each machine.</summary>
+    /// <summary>The number of lock clients on each host.</summary>
     public required int Programs { get; init; }
 
-    /// <summary>Names that all of them want.</summary>
+    /// <summary>The number of distinct lock names that the clients contend for.</summary>
     public required int Names { get; init; }
 
-    /// <summary>So many are asked for at once, at most.</summary>
+    /// <summary>The maximum number of locks that a client requests at once.</summary>
     public required int TogetherMax { get; init; }
 
-    /// <summary>Pieces of work that a program has at a time.</summary>
+    /// <summary>The maximum number of jobs that a client runs concurrently.</summary>
     public required int WorksMax { get; init; }
 
-    /// <summary>Longest time that a piece of work takes, in nanoseconds.</summary>
+    /// <summary>The maximum duration of a job in nanoseconds.</summary>
     public required long WorkMax { get; init; }
 
-    /// <summary>Daemons take so little at a time that a program may find nobody to go to before its time is over.</summary>
+    /// <summary>True if the daemons accept so few pending operations that a client may be unable to migrate before its lease expires.</summary>
     public required bool IsTight { get; init; }
 
-    /// <summary>Programs go to another node when theirs fails, and at times without need.</summary>
+    /// <summary>True if clients migrate to another node when theirs fails, and occasionally without a reason.</summary>
     public required bool Moves { get; init; }
 }

@@ -3,7 +3,7 @@ using Membership.Node;
 
 namespace Membership.Virtual;
 
-/// <summary>A call of a program to a daemon, for one session of locks. What each of them says arrives in its order, and not before the other one is awake.</summary>
+/// <summary>A simulated connection from a client to a daemon for one lock session. Messages in each direction arrive in order, and only while the receiver is not frozen.</summary>
 internal sealed class LockCall
 {
     private const long Delay = 200_000;
@@ -14,12 +14,12 @@ internal sealed class LockCall
     private readonly Queue<Action<MembershipNode>> _said = new();
     private readonly Queue<Action> _told = new();
     private bool _isRefused;
-    private uint _session;   // 0: the daemon has not heard of it yet
+    private uint _session;   // 0 until the daemon has opened the session
 
-    /// <param name="world">Where it happens.</param>
-    /// <param name="daemon">Who is called.</param>
-    /// <param name="frozenUntil">The program hears nothing before this time.</param>
-    /// <param name="former">Its locks are gone on with; null: the session begins.</param>
+    /// <param name="world">The simulation.</param>
+    /// <param name="daemon">The host whose daemon the client connects to.</param>
+    /// <param name="frozenUntil">Returns the time before which the client receives nothing.</param>
+    /// <param name="former">The connection whose session is resumed, or null to start a new session.</param>
     public LockCall(World world, Host daemon, Func<long> frozenUntil, LockCall? former)
     {
         (_world, Daemon, Began, _frozenUntil, _generation) = (world, daemon, world.Now, frozenUntil, daemon.Generation);
@@ -35,10 +35,10 @@ internal sealed class LockCall
 
     public long Began { get; }
 
-    /// <summary>As other nodes know it; default: the daemon has not heard of it yet.</summary>
+    /// <summary>The cluster-wide session ID, or the default value until the daemon has opened the session.</summary>
     public SessionId Id { get; private set; }
 
-    /// <summary>The process that was called has ended, or has too much to do for one more.</summary>
+    /// <summary>True if the daemon has ended, or was too busy to resume the session.</summary>
     public bool IsBroken => _isRefused || !Daemon.IsRunning || _generation != Daemon.Generation;
 
     public bool Is(Host daemon, uint session, int generation) => Daemon == daemon && _session == session && _generation == generation;
@@ -49,17 +49,17 @@ internal sealed class LockCall
         _world.At(_world.Now + Delay, Arrive);
     }
 
-    /// <summary>As <see cref="Say(Action{MembershipNode})"/>, for what names the session.</summary>
+    /// <summary>Sends a request like <see cref="Say(Action{MembershipNode})"/>, and passes it the session number.</summary>
     public void Say(Action<MembershipNode, uint> word) => Say(node => word(node, _session));
 
-    /// <summary>The daemon says something to the program.</summary>
+    /// <summary>Sends a message from the daemon to the client.</summary>
     public void Tell(Action heard)
     {
         _told.Enqueue(heard);
         _world.At(_world.Now + Delay, Hear);
     }
 
-    /// <summary>The program is done with this daemon, which notices.</summary>
+    /// <summary>Closes the connection from the client's end, which makes the daemon close the session.</summary>
     public void Drop() => Say((node, session) => node.CloseLocks(Daemon.Local, session, Daemon));
 
     private void Arrive()

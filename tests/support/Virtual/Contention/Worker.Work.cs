@@ -2,19 +2,19 @@ using Membership.Dlm;
 
 namespace Membership.Virtual;
 
-/// <content>What the program does under its locks.</content>
+/// <content>The jobs that the client runs under its locks.</content>
 internal sealed partial class Worker
 {
     private static readonly LockMode[] Modes = [LockMode.Exclusive, LockMode.Exclusive, LockMode.Exclusive, LockMode.Exclusive, LockMode.ProtectedRead, LockMode.ProtectedRead, LockMode.ProtectedWrite, LockMode.ConcurrentWrite, LockMode.ConcurrentRead];
 
     private readonly List<Job> _works = [];
 
-    /// <summary>A piece of work and its locks; it begins when it has all of them.</summary>
+    /// <summary>A unit of work and the locks that it needs. The job starts once it holds all of them.</summary>
     private sealed class Job(List<WorkerLock> locks)
     {
         public List<WorkerLock> Locks { get; } = locks;
 
-        /// <summary>Null: it has not begun.</summary>
+        /// <summary>The time at which the job finishes, or null if it has not started.</summary>
         public long? EndsAt { get; set; }
     }
 
@@ -64,7 +64,7 @@ internal sealed partial class Worker
             return;
         }
 
-        foreach (var own in _locks.Values.Where(one => one.IsKept && names.Contains(one.Name)).ToList()) GiveBack(own);   // else it would wait for itself
+        foreach (var own in _locks.Values.Where(one => one.IsKept && names.Contains(one.Name)).ToList()) GiveBack(own);   // otherwise the client would wait for its own cached lock
         var waits = _random.Chance(0.85);
         var first = _lastRequest + 1;
         List<WorkerLock> locks = [.. names.Select((name, place) => Wish(name, place == 0 ? mode : Modes[_random.Next(Modes.Length)], waits, place == 0 ? 0 : first))];
@@ -72,7 +72,7 @@ internal sealed partial class Worker
         Ask(locks);
     }
 
-    /// <summary>Work that has its locks needs one more.</summary>
+    /// <summary>Requests one more lock for a job that already holds its locks.</summary>
     private void AskAlso(Job work)
     {
         var name = DrawNames(1)[0];
@@ -96,7 +96,7 @@ internal sealed partial class Worker
         return _locks[++_lastRequest] = new WorkerLock(this, _lastRequest, name, slots > 1 ? LockMode.Exclusive : mode) { Waits = waits, Slots = slots, FirstOfWork = firstOfWork, Keeps = slots == 1 && firstOfWork == 0 };
     }
 
-    /// <summary>Names for one program at a time: nobody looks for circles of work that waits for one of many slots, so who has one wants nothing else.</summary>
+    /// <summary>Picks random lock names that are not semaphores. Deadlock detection does not cover waits for a semaphore, so a job that holds one requests nothing else.</summary>
     private List<string> DrawNames(int count)
     {
         HashSet<string> names = [];
@@ -112,7 +112,7 @@ internal sealed partial class Worker
     {
         _call ??= Call(Host.IsRunning || !_contention.Moves ? Host : _world.Hosts[_random.Next(_world.Hosts.Count)], null);
         var call = _call;
-        Trace($"asks for {string.Join("; ", locks)}");
+        Trace($"requests {string.Join("; ", locks)}");
         call.Say((node, session) =>
         {
             if (node.AcquireLocks(call.Daemon.Local, session, [.. locks.Select(one => one.Question(session))], call.Daemon) == LockSubmitResult.Accepted) return;
@@ -122,11 +122,11 @@ internal sealed partial class Worker
 
     private void Convert(WorkerLock one)
     {
-        var (call, mode, waits) = (_call!, Modes[_random.Next(Modes.Length)], _random.Chance(0.8));   // there is a session: it has a lock
+        var (call, mode, waits) = (_call!, Modes[_random.Next(Modes.Length)], _random.Chance(0.8));   // not null: a held lock implies a session
         if (mode == one.Mode) return;
         one.IsConverting = true;
-        one.Held = LockModes.ModeDuringConversion(one.Held!.Value, mode);   // from asking on it may act only on what both allow; it holds something
-        Trace($"wants {mode} of {one}");
+        one.Held = LockModes.ModeDuringConversion(one.Held!.Value, mode);   // during a conversion only what both modes allow may be used; not null: the lock is held
+        Trace($"converts {one} to {mode}");
         call.Say((node, session) =>
         {
             if (node.ConvertLock(call.Daemon.Local, session, new LockOperation.Convert(session, one.Request, mode, waits), call.Daemon) != LockSubmitResult.Accepted)
@@ -143,12 +143,12 @@ internal sealed partial class Worker
         Say((node, session, daemon) =>
         {
             if (node.WriteLock(daemon.Local, session, one.Request, value, daemon)) return;
-            Trace($"may not write {System.Convert.ToHexString(value)} to {one}: too much is under way");
+            Trace($"cannot write {System.Convert.ToHexString(value)} to {one}: too many operations are pending");
             _referee.Written(one.Name, null);
         });
     }
 
-    /// <summary>The work is done. Its first lock may stay until somebody else wants it.</summary>
+    /// <summary>Finishes a job and releases its locks. The first lock may stay cached until another client wants it.</summary>
     private void Finish(Job work)
     {
         _works.Remove(work);
@@ -158,7 +158,7 @@ internal sealed partial class Worker
         else GiveBack(first);
     }
 
-    /// <summary>It will not be done: some lock was refused, or it has waited for long enough.</summary>
+    /// <summary>Abandons a job because a lock was refused or the client has waited long enough.</summary>
     private void GiveUp(Job work)
     {
         _works.Remove(work);
@@ -170,24 +170,24 @@ internal sealed partial class Worker
         one.Held = null;
         _referee.End(one);
         _locks.Remove(one.Request);
-        if (_foundThere is null) SayRelease(one.Request);   // else the next daemon hears it on arrival
+        if (_foundThere is null) SayRelease(one.Request);   // otherwise the release is sent when the migration completes
     }
 
-    /// <summary>Ends its session in the middle of its work, as a program does that ends or disposes of its client.</summary>
+    /// <summary>Ends the session while jobs are running, like an application that exits or disposes of its client.</summary>
     private void Dispose()
     {
         Trace("ends its session");
         Leave();
     }
 
-    /// <summary>An operator takes all locks from somebody.</summary>
+    /// <summary>Revokes all locks of a random session, as an operator would.</summary>
     private void Revoke() => Host.TellNode(Host.Generation, node =>
     {
         var lines = node.Locks.Entries.ToList();
         if (lines.Count == 0) return;
         var session = lines[_random.Next(lines.Count)].Session;
         _referee.Revoked.Add(session);
-        if (node.Quorum.ProtocolVersion == 0) _referee.Revoked.Add(session with { Incarnation = 0 });   // by the first rules the word names no start of the daemon
+        if (node.Quorum.ProtocolVersion == 0) _referee.Revoked.Add(session with { Incarnation = 0 });   // in protocol version 0 the command does not identify the incarnation
         node.RevokeLocks(Host.Local, session, Host);
     });
 }

@@ -3,13 +3,13 @@ using Membership.Links;
 
 namespace Membership.Virtual;
 
-/// <summary>A program with much to do under many locks, as the SDK does it: one session, whose time it asks for again and again, and which it takes along to another daemon.</summary>
-/// <remarks>It acts on a lock by its machine's clock. At times it is frozen, ends its session in the middle of its work, or loses interest in what it waits for.</remarks>
+/// <summary>A simulated client that runs many jobs under many locks. Like the SDK, it has one session, renews the session's lease repeatedly and can migrate it to another daemon.</summary>
+/// <remarks>The client checks its lease against its host's clock. At random it freezes, ends its session in the middle of a job, or cancels a pending request.</remarks>
 internal sealed partial class Worker : ILockProgram
 {
     private const long TurnEvery = 40_000_000;
 
-    /// <summary>So often who is frozen looks whether it was woken.</summary>
+    /// <summary>The interval in nanoseconds at which a frozen client checks whether it has been woken early.</summary>
     internal const long LookEvery = 100_000_000;
 
     private readonly World _world;
@@ -17,11 +17,11 @@ internal sealed partial class Worker : ILockProgram
     private readonly Contention _contention;
     private readonly LockReferee _referee;
     private readonly SortedDictionary<ulong, WorkerLock> _locks = [];
-    private readonly List<LockCall> _calls = [];     // of this session, to all daemons that had it
-    private readonly HashSet<string> _written = [];  // names to which this session has left values
-    private LockCall? _call;                         // null: there is no session
-    private LockCall? _former;                       // being left; ended when the next daemon has all locks
-    private HashSet<ulong>? _foundThere;             // while it is: what the next daemon said that the session has
+    private readonly List<LockCall> _calls = [];     // this session's connections to all daemons that have served it
+    private readonly HashSet<string> _written = [];  // the locks to which this session has written values
+    private LockCall? _call;                         // null if there is no session
+    private LockCall? _former;                       // the old connection during a migration; closed once the new daemon has all locks
+    private HashSet<ulong>? _foundThere;             // during a migration: the requests that the new daemon has confirmed as granted
     private ulong _lastRequest;
     private Instant _validUntil;
     private long _frozenUntil;
@@ -38,13 +38,13 @@ internal sealed partial class Worker : ILockProgram
     /// <inheritdoc/>
     public int Grants { get; private set; }
 
-    /// <summary>It may act on what it has.</summary>
+    /// <summary>True while the session's lease is valid, so that the client may use its locks.</summary>
     public bool HasTime => Host.Local < _validUntil;
 
-    /// <summary>Its session, as nodes know or knew it.</summary>
+    /// <summary>All IDs under which nodes know or knew this client's session.</summary>
     public IEnumerable<SessionId> Ids => _calls.Select(static call => call.Id);
 
-    /// <summary>What it still has or waits for; empty: nothing.</summary>
+    /// <summary>A description of the locks that the client still holds or waits for; empty if there are none.</summary>
     public string Left => string.Join("; ", _locks.Values);
 
     /// <inheritdoc/>
@@ -59,10 +59,10 @@ internal sealed partial class Worker : ILockProgram
         if (_call is { } call) call.Tell(() => Take(call, news));
     }
 
-    /// <summary>Gives back what it has as soon as it has it, and wants nothing more. What it waits for it still waits for.</summary>
+    /// <summary>Makes the client release its locks and request no more. Pending requests stay queued and are released once granted.</summary>
     public void End() => _isEnding = true;
 
-    /// <summary>Nothing freezes it from here on.</summary>
+    /// <summary>Ends the client's current freeze.</summary>
     public void Wake() => _frozenUntil = 0;
 
     private void Turn()
@@ -79,11 +79,11 @@ internal sealed partial class Worker : ILockProgram
         if (!_isEnding || _call is not null) _world.At(_world.Now + TurnEvery + _random.Between(0, TurnEvery / 4), Turn);
     }
 
-    /// <summary>Looks after the session: its time, and its daemon.</summary>
+    /// <summary>Maintains the session: renews its lease and reacts to the loss of its daemon.</summary>
     private void Go()
     {
-        if (HasRunOut) Lose("its time has run out");
-        else if (_call!.IsBroken && !TryMove()) Lose("its daemon has ended");   // not null: there is a session
+        if (HasRunOut) Lose("its lease expired");
+        else if (_call!.IsBroken && !TryMove()) Lose("its daemon ended");   // not null: there is a session
         else if (_foundThere is null) AskForTime();
     }
 
@@ -91,7 +91,7 @@ internal sealed partial class Worker : ILockProgram
 
     private void AskForTime()
     {
-        var (call, sent) = (_call!, Host.Local);   // only asked where there is a session
+        var (call, sent) = (_call!, Host.Local);   // not null: only called with a session
         call.Say((node, session) =>
         {
             var now = call.Daemon.Local;
@@ -103,8 +103,8 @@ internal sealed partial class Worker : ILockProgram
     private void Extend(LockCall call, Instant? until)
     {
         if (call != _call || _foundThere is not null) return;
-        if (HasRunOut) Lose("its time has run out");
-        else if (until is not { } end) Lose("its daemon gives it no more time");
+        if (HasRunOut) Lose("its lease expired");
+        else if (until is not { } end) Lose("its daemon refused to renew the lease");
         else
         {
             if (end > _validUntil) _validUntil = end;
@@ -114,13 +114,13 @@ internal sealed partial class Worker : ILockProgram
 
     private void Take(LockCall call, LockEvent news)
     {
-        if (call != _call) return;   // what a daemon says that was left does not count
-        if (news.Kind == LockEventKind.Lost) Lose("its daemon says so");
+        if (call != _call) return;   // ignore events from an abandoned daemon
+        if (news.Kind == LockEventKind.Lost) Lose("its daemon reported the loss");
         else if (news.Kind == LockEventKind.Resumed) Arrive();
         else if (news.Kind == LockEventKind.Granted) _foundThere?.Add(news.Request);
         if (!_locks.TryGetValue(news.Request, out var one))
         {
-            if (news.Kind == LockEventKind.Granted && _foundThere is null) SayRelease(news.Request);   // it was given back to the last daemon, maybe too late
+            if (news.Kind == LockEventKind.Granted && _foundThere is null) SayRelease(news.Request);   // the release sent to the previous daemon may have arrived too late
             return;
         }
 
@@ -135,25 +135,25 @@ internal sealed partial class Worker : ILockProgram
 
     private void Grant(WorkerLock one, LockEvent news)
     {
-        if (one.IsGranted && (_foundThere is not null || (news.Mode == one.Mode && news.Token == one.Token))) return;   // another daemon says so too
-        if (one.IsGranted && !one.IsConverting) throw new PromiseBrokenException("I48", $"{this} hears again that it has {one}");
+        if (one.IsGranted && (_foundThere is not null || (news.Mode == one.Mode && news.Token == one.Token))) return;   // the new daemon repeats the grant
+        if (one.IsGranted && !one.IsConverting) throw new PromiseBrokenException("I48", $"{this} received a duplicate grant for {one}");
         (one.IsGranted, one.IsConverting, one.Mode, one.Token, one.Found) = (true, false, news.Mode, news.Token, news.IsInDoubt ? null : news.Value);
         Hold(one);
     }
 
-    /// <summary>Acts on what was granted, as soon as there is time for it.</summary>
+    /// <summary>Starts to use a granted lock, provided that the lease is valid.</summary>
     private void Hold(WorkerLock one)
     {
         if (!one.IsGranted || one.IsConverting || one.Held == one.Mode || !HasTime) return;
         one.Held = one.Mode;
         Grants++;
-        Trace($"has {one}");
+        Trace($"holds {one}");
         _referee.Begin(one);
     }
 
     private void Refuse(WorkerLock one, LockEventKind why)
     {
-        if (one.IsGranted && !one.IsConverting) throw new PromiseBrokenException("I48", $"{this} is refused {one} ({why}), which it has");
+        if (one.IsGranted && !one.IsConverting) throw new PromiseBrokenException("I48", $"{this} was refused {one} ({why}), which it already holds");
         Trace($"is refused {one}: {why}");
         if (one.IsConverting)
         {
@@ -163,7 +163,7 @@ internal sealed partial class Worker : ILockProgram
         else if (_works.Find(work => work.Locks.Contains(one)) is { } work) GiveUp(work);
     }
 
-    /// <summary>Somebody else wants a lock: what is only kept is his.</summary>
+    /// <summary>Responds when another client wants a lock: releases it if it is only cached, and otherwise reports that it is in use.</summary>
     private void Answer(WorkerLock one)
     {
         one.IsWanted = true;
@@ -171,13 +171,13 @@ internal sealed partial class Worker : ILockProgram
         else if (_foundThere is null) Say((node, session, daemon) => node.UseLock(daemon.Local, session, one.Request, daemon));
     }
 
-    /// <summary>Leaves its daemon for good, and goes on at another one. False: it does not do that.</summary>
+    /// <summary>Abandons the current daemon and resumes the session on a random node. Returns false if the client does not migrate.</summary>
     private bool TryMove()
     {
-        if (!_contention.Moves || (_former ?? _call)!.Id == default) return false;   // there is a session
+        if (!_contention.Moves || (_former ?? _call)!.Id == default) return false;   // not null: there is a session
         var to = _world.Hosts[_random.Next(_world.Hosts.Count)];
-        Trace($"goes to node {to.Id}");
-        foreach (var name in _written) _referee.Written(name, null);   // what was given back a moment ago may not have been said, and then its value is lost
+        Trace($"migrates to node {to.Id}");
+        foreach (var name in _written) _referee.Written(name, null);   // a recent release may not have been submitted, in which case its value is lost
         _written.Clear();
         if (_former is null) _former = _call;
         else _call!.Drop();
@@ -185,24 +185,24 @@ internal sealed partial class Worker : ILockProgram
         return true;
     }
 
-    /// <summary>Another daemon has said all that it knows of this session.</summary>
+    /// <summary>Completes a migration after the new daemon has reported all locks of this session.</summary>
     private void Arrive()
     {
         if (_foundThere is not { } found) return;
         if (_locks.Values.Any(one => one.IsGranted && !found.Contains(one.Request)))
         {
-            Lose("the next daemon does not know of all locks");
+            Lose("the new daemon does not know all of its locks");
             return;
         }
 
-        _former!.Drop();   // it was left
+        _former!.Drop();   // not null: a migration is in progress
         (_former, _foundThere) = (null, null);
         foreach (var request in found.Where(request => !_locks.ContainsKey(request))) SayRelease(request);
-        foreach (var one in _locks.Values.Where(static one => one is { Written: not null, IsActing: true, Held: LockMode.Exclusive or LockMode.ProtectedWrite })) Write(one, one.Written!);   // the last daemon may not have said it
+        foreach (var one in _locks.Values.Where(static one => one is { Written: not null, IsActing: true, Held: LockMode.Exclusive or LockMode.ProtectedWrite })) Write(one, one.Written!);   // the previous daemon may not have submitted the write
         foreach (var one in _locks.Values.ToList())
         {
-            if (!_locks.ContainsKey(one.Request)) continue;   // given back with others of its work
-            if (one.IsConverting) GiveUp(_works.First(work => work.Locks.Contains(one)));   // it cannot know whether its question still waits
+            if (!_locks.ContainsKey(one.Request)) continue;   // already released with the other locks of its job
+            if (one.IsConverting) GiveUp(_works.First(work => work.Locks.Contains(one)));   // the client cannot know whether its conversion is still pending
             else if (!found.Contains(one.Request)) Ask([one]);
             else if (one.IsWanted) Answer(one);
         }
@@ -217,15 +217,15 @@ internal sealed partial class Worker : ILockProgram
         return call;
     }
 
-    /// <summary>Everything is lost, for a reason that it did not choose.</summary>
+    /// <summary>Handles the involuntary loss of all locks.</summary>
     private void Lose(string why)
     {
-        Trace($"has lost its locks: {why}");
-        if (_locks.Values.Any(static one => one.Held is not null)) _referee.Lost(this, why, _call!, _former is not null);   // there was a session
+        Trace($"lost its locks: {why}");
+        if (_locks.Values.Any(static one => one.Held is not null)) _referee.Lost(this, why, _call!, _former is not null);   // not null: there was a session
         Leave();
     }
 
-    /// <summary>Acts on nothing any more, and then tells its daemon.</summary>
+    /// <summary>Stops using all locks, and then closes the connections to the daemons.</summary>
     private void Leave()
     {
         var (former, last) = (_former, _call);
@@ -253,7 +253,7 @@ internal sealed partial class Worker : ILockProgram
 
     private void Say(Action<Node.MembershipNode, uint, Host> word)
     {
-        var call = _call!;   // only said where there is a session
+        var call = _call!;   // not null: only called with a session
         call.Say((node, session) => word(node, session, call.Daemon));
     }
 
@@ -262,5 +262,5 @@ internal sealed partial class Worker : ILockProgram
         if (_world.TraceSink is not null) _world.Trace(Host, $"{this} {does}");
     }
 
-    public override string ToString() => $"program {(_call is { } call ? $"{call.Id.Node}.{call.Id.Number}" : "without a session")} of machine {Host.Id}";
+    public override string ToString() => $"client {(_call is { } call ? $"{call.Id.Node}.{call.Id.Number}" : "without a session")} on host {Host.Id}";
 }

@@ -2,7 +2,7 @@ using Membership.Dlm;
 
 namespace Membership.Virtual;
 
-/// <summary>A lock that a program has, or has asked for.</summary>
+/// <summary>A lock that a simulated client holds or has requested.</summary>
 internal sealed class WorkerLock(Worker worker, ulong request, string name, LockMode mode)
 {
     public Worker Worker { get; } = worker;
@@ -11,46 +11,46 @@ internal sealed class WorkerLock(Worker worker, ulong request, string name, Lock
 
     public string Name { get; } = name;
 
-    /// <summary>What it was asked for in, or last granted.</summary>
+    /// <summary>The requested mode, or the mode that was last granted.</summary>
     public LockMode Mode { get; set; } = mode;
 
     public bool Waits { get; init; } = true;
 
-    /// <summary>It may stay with the program when nobody uses it, and nobody else wants it.</summary>
+    /// <summary>True if the client may cache the lock while it is unused and no other client wants it.</summary>
     public bool Keeps { get; init; }
 
     public ushort Slots { get; init; } = 1;
 
     public ulong FirstOfWork { get; init; }
 
-    /// <summary>The question for it has its answer.</summary>
+    /// <summary>True once the request has been granted.</summary>
     public bool IsGranted { get; set; }
 
     public ulong Token { get; set; }
 
-    /// <summary>What the program acts on; null: it was not granted, or there was no time for it yet.</summary>
+    /// <summary>The mode in which the client uses the lock, or null if the lock is not granted or the lease has not been valid since the grant.</summary>
     public LockMode? Held { get; set; }
 
-    /// <summary>It has asked for another mode, and has no answer yet.</summary>
+    /// <summary>True while a request to convert the lock to another mode is pending.</summary>
     public bool IsConverting { get; set; }
 
-    /// <summary>Nobody uses it, and it was not given back.</summary>
+    /// <summary>True if the lock is cached: unused, but not released.</summary>
     public bool IsKept { get; set; }
 
-    /// <summary>Somebody else wants it.</summary>
+    /// <summary>True if another client wants the lock.</summary>
     public bool IsWanted { get; set; }
 
-    /// <summary>The value that came with the last answer; null: it is in doubt.</summary>
+    /// <summary>The lock value that came with the last grant, or null if the value is in doubt.</summary>
     public byte[]? Found { get; set; }
 
-    /// <summary>What the program has left for the next one; null: nothing.</summary>
+    /// <summary>The lock value that the client has written for the next holder, or null if it has written none.</summary>
     public byte[]? Written { get; set; }
 
-    /// <summary>By the clock of its program it may be acted on now.</summary>
+    /// <summary>True if the client holds the lock and its lease is valid on the client's clock.</summary>
     public bool IsActing => Held is not null && Worker.HasTime;
 
-    /// <summary>As it is asked for.</summary>
+    /// <summary>Creates the acquire operation for this lock.</summary>
     public LockOperation.Acquire Question(uint session) => new(session, Request, Name, Mode, Waits, Keeps, Slots, FirstOfWork);
 
-    public override string ToString() => $"{Name} {Mode} by {Request}{(Held is { } held ? $", acts on {held}" : IsGranted ? ", granted" : ", waits")}{(IsConverting ? ", converts" : "")}";
+    public override string ToString() => $"{Name} {Mode} (request {Request}){(Held is { } held ? $", in use as {held}" : IsGranted ? ", granted" : ", waiting")}{(IsConverting ? ", converting" : "")}";
 }

@@ -1,14 +1,14 @@
 namespace Membership.Virtual;
 
-/// <summary>How long keepers and programs of a run take; all in nanoseconds. Each time is drawn between the shortest one and these.</summary>
+/// <summary>The maximum delays of keepers and resource processes, in nanoseconds. Each actual delay is random, between a fixed minimum and this maximum.</summary>
 public sealed record KeeperHabits
 {
-    /// <summary>Until a keeper tells a new daemon what it has.</summary>
+    /// <summary>The maximum time until a keeper reports its resources to a new daemon.</summary>
     public required long AnswerMax { get; init; }
 
-    /// <summary>Until a program that was started works.</summary>
+    /// <summary>The maximum time that a resource process needs to start.</summary>
     public required long StartMax { get; init; }
 
-    /// <summary>Until a program that was asked to stop is gone.</summary>
+    /// <summary>The maximum time that a resource process needs to stop.</summary>
     public required long StopMax { get; init; }
 }

@@ -1,24 +1,24 @@
 namespace Membership.Virtual;
 
-/// <summary>A lasting defect of a program on one host.</summary>
-/// <param name="FailsAfter">Nanoseconds from each start to its failure.</param>
-/// <param name="RunsFirst">It is reported as running before it fails; otherwise the start itself fails.</param>
-/// <param name="NeverStops">After the failure, and after any stop order, something of it stays until the host loses power.</param>
+/// <summary>A persistent defect of a resource's program on one host.</summary>
+/// <param name="FailsAfter">The time from each start to the failure, in nanoseconds.</param>
+/// <param name="RunsFirst">True if the resource is reported as running before it fails; false if the start itself fails.</param>
+/// <param name="NeverStops">True if a process survives the failure and every stop command, until the host loses power.</param>
 public sealed record ProgramDefect(long FailsAfter, bool RunsFirst, bool NeverStops);
 
-/// <content>Programs that fail every time they are started.</content>
+/// <content>Simulates resources that fail every time they are started.</content>
 internal sealed partial class VirtualKeeper
 {
     private readonly Dictionary<string, ProgramDefect> _defects = [];
 
-    /// <summary>Gives a program a defect, which also hits the start that is running now.</summary>
+    /// <summary>Gives a resource's program a defect, which also affects the currently running instance.</summary>
     public void Break(string name, ProgramDefect defect)
     {
         _defects[name] = defect;
         foreach (var start in _starts.Values.Where(start => start.Spec.Name == name && !start.IsWaiting)) FailLater(start);
     }
 
-    /// <summary>Removes all defects; what could not be stopped ends.</summary>
+    /// <summary>Removes all defects and ends the processes that could not be stopped.</summary>
     public void RepairPrograms()
     {
         _defects.Clear();

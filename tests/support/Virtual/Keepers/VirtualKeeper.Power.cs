@@ -2,32 +2,32 @@ using Membership.Failover;
 
 namespace Membership.Virtual;
 
-/// <content>What the keeper does about the power of other machines, and for the watchdog of its own: both under the lease. And what it cannot end.</content>
+/// <content>Fences other hosts and feeds this host's watchdog, both subject to the lease. Also simulates resources that cannot be stopped.</content>
 internal sealed partial class VirtualKeeper
 {
     private const long StuckMin = 3_000_000_000;
     private const long StuckMax = 60_000_000_000;
 
     private readonly List<PowerWork> _works = [];
-    private int _guard;   // counts what feeds the watchdog
+    private int _guard;   // generation of the loop that feeds the watchdog
 
-    /// <summary>Stops that did not end, since the run began.</summary>
+    /// <summary>The number of resource stops that have hung since the run began.</summary>
     public int TimesStuck { get; private set; }
 
-    /// <summary>One order about the power of a machine.</summary>
+    /// <summary>A running fence agent that executes one fencing action.</summary>
     private sealed class PowerWork(PowerOrder order, long end)
     {
         public PowerOrder Order => order;
 
-        /// <summary>Whoever does it is killed then, or before.</summary>
+        /// <summary>The time at which the fence agent is killed, at the latest.</summary>
         public long End { get; set; } = end;
     }
 
-    /// <summary>The daemon has it do something about another machine, by its lease and until a time.</summary>
-    /// <param name="order">What.</param>
-    /// <param name="outlets">Of that machine.</param>
-    /// <param name="end">Nothing of it is under way then.</param>
-    /// <param name="tell">Hears what the devices say in the end, if this keeper goes on.</param>
+    /// <summary>Executes a fencing action for the daemon. The action ends at its deadline or when the lease expires.</summary>
+    /// <param name="order">The fencing action.</param>
+    /// <param name="outlets">The fence devices of the target host.</param>
+    /// <param name="end">The deadline, after which the fence agent no longer runs.</param>
+    /// <param name="tell">Receives the final power status, unless this keeper has died by then.</param>
     public void TakePower(PowerOrder order, Outlets outlets, long end, Action<PowerAnswer> tell)
     {
         var work = new PowerWork(order, end);
@@ -45,7 +45,7 @@ internal sealed partial class VirtualKeeper
         });
     }
 
-    /// <summary>It is switching this machine off.</summary>
+    /// <summary>Returns true if this keeper is currently powering off the given host.</summary>
     public bool IsSwitchingOff(Host other)
     {
         foreach (var work in _works)
@@ -56,7 +56,7 @@ internal sealed partial class VirtualKeeper
         return false;
     }
 
-    /// <summary>From here on it feeds the watchdog of this machine.</summary>
+    /// <summary>Arms this host's watchdog and starts feeding it.</summary>
     public void Guard(Watchdog watchdog)
     {
         if (watchdog.IsArmed) return;
@@ -64,29 +64,29 @@ internal sealed partial class VirtualKeeper
         FeedLater(watchdog, ++_guard, isAllowed: true);
     }
 
-    /// <summary>What did not end does now.</summary>
+    /// <summary>Ends all resource processes whose stop has hung.</summary>
     public void Free()
     {
         foreach (var start in _starts.Values.ToArray()) Free(start);
     }
 
-    /// <summary>A new daemon has to hear what does not end.</summary>
+    /// <summary>Reports all hung stops again, because a new daemon does not know of them.</summary>
     public void TellStuck()
     {
         foreach (var start in _starts.Values.Where(static start => start.IsStuck)) TellStuck(start);
     }
 
-    /// <summary>How long ago whoever does it was killed; negative: he works.</summary>
+    /// <summary>Returns the nanoseconds since the fence agent was killed, or a negative value if it is still running.</summary>
     private long LateBy(PowerWork work) => world.Now - Math.Min(work.End, _leaseEnd);
 
-    /// <summary>Who works for this keeper is killed, whatever becomes of the lease after that.</summary>
+    /// <summary>Kills this keeper's fence agents. A later lease renewal does not revive them.</summary>
     private void EndWorks(long at)
     {
         foreach (var work in _works) work.End = Math.Min(work.End, at);
         _works.Clear();
     }
 
-    /// <summary>It feeds while the lease runs; after that only if nothing is left that must never run twice. One that was frozen just before it fed does so when it wakes, whatever has become of the lease.</summary>
+    /// <summary>Schedules the next watchdog feed. After the lease has expired, the keeper feeds only if no exclusive resource is left. A keeper that froze just before a feed completes that feed when it wakes, even if the lease has expired.</summary>
     private void FeedLater(Watchdog watchdog, int guard, bool isAllowed) => world.At(world.Now + watchdog.Pace, () =>
     {
         var run = _run;
@@ -115,7 +115,7 @@ internal sealed partial class VirtualKeeper
         }
     });
 
-    /// <summary>Some programs do not end when they are asked to, and cannot be killed: their disk does not answer.</summary>
+    /// <summary>Decides at random whether a stop hangs, as for a process that cannot be killed because its disk does not respond.</summary>
     private bool Sticks(Start start)
     {
         if (start.IsStuck || world.IsPowerCalm || !start.Spec.FencesOnStopFailure || world.Power is not { } power || !random.Chance(power.Sticks)) return start.IsStuck;
@@ -129,12 +129,12 @@ internal sealed partial class VirtualKeeper
         start.IsStuck = true;
         TimesStuck++;
         world.Trace(host, $"cannot stop {start.Spec.Name} ({start.Hold:x})");
-        Do(Habits!.StopMax, () => TellStuck(start));   // not null: who has no habits stops everything at once
+        Do(Habits!.StopMax, () => TellStuck(start));   // not null: without configured delays, every stop completes immediately
     }
 
     private void TellStuck(Start start)
     {
-        if (IsKnown(start) && start.IsStuck) host.TellNode(host.Generation, node => node.OnResourceTroubled(host.Local, new Operation.Troubled(start.Spec.Name, start.Hold, Trouble.Stuck, "it does not end"), host));
+        if (IsKnown(start) && start.IsStuck) host.TellNode(host.Generation, node => node.OnResourceTroubled(host.Local, new Operation.Troubled(start.Spec.Name, start.Hold, Trouble.Stuck, "the process does not exit"), host));
     }
 
     private void Free(Start start)
@@ -142,6 +142,6 @@ internal sealed partial class VirtualKeeper
         if (!IsKnown(start) || !start.IsStuck) return;
         start.IsStuck = false;
         Programs.End(start.Hold);
-        Do(0, () => { if (IsKnown(start)) Finish(start, hasFailed: start.IsLetGo, leaseEnded: start.IsLetGo, "it has ended at last"); });
+        Do(0, () => { if (IsKnown(start)) Finish(start, hasFailed: start.IsLetGo, leaseEnded: start.IsLetGo, "the process finally exited"); });
     }
 }

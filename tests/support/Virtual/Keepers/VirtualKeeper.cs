@@ -2,29 +2,29 @@ using Membership.Failover;
 
 namespace Membership.Virtual;
 
-/// <summary>The keeper of a simulated machine: a process of its own, which starts and stops what the daemon says and lets everything go when the lease ends, as src/Keeper does.</summary>
-/// <remarks>It can be frozen, and die without its programs: these go on, and the keeper that wakes or comes next ends what the lease no longer covers before it does anything else.</remarks>
+/// <summary>The simulated keeper (privileged resource executor) of a host. Like src/Keeper, it is a separate process that starts and stops resources for the daemon and stops all of them when the lease expires.</summary>
+/// <remarks>The keeper can freeze or die while its resource processes keep running. On waking or restarting, it first stops the resources that the lease no longer covers.</remarks>
 internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom random)
 {
     private const long CommandDelay = 300_000;
     private const long StepDelay = 4_000_000;
 
-    /// <summary>Ended starts that <see cref="Said"/> remembers.</summary>
+    /// <summary>The maximum number of end reports that <see cref="Said"/> remembers.</summary>
     private const int SaidMax = 1024;
 
     private readonly SortedDictionary<(string Name, ulong Hold), Start> _starts = new(Comparer<(string Name, ulong Hold)>.Create(static (left, right) =>
         string.CompareOrdinal(left.Name, right.Name) is var order and not 0 ? order : left.Hold.CompareTo(right.Hold)));
 
     private readonly SortedDictionary<ulong, Operation.Ended> _said = [];
-    private readonly SortedDictionary<string, Operation.Ended> _ended = new(StringComparer.Ordinal);   // how the last start of each name ended
+    private readonly SortedDictionary<string, Operation.Ended> _ended = new(StringComparer.Ordinal);   // how the last run of each resource ended
     private long _leaseEnd;
     private bool _isLeaseWatched;
     private bool _isKept;
     private long _awayUntil;
     private long _lastOrderAt;
-    private int _run;   // counts its processes
+    private int _run;   // incremented for each new keeper process
 
-    /// <summary>What the keeper knows of one start.</summary>
+    /// <summary>The keeper's record of one run of a resource.</summary>
     private sealed class Start(ResourceSpec spec, ulong hold, uint rules)
     {
         public ResourceSpec Spec => spec;
@@ -33,49 +33,49 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
 
         public uint Rules => rules;
 
-        /// <summary>Number of the keeper process that took it.</summary>
+        /// <summary>The generation of the keeper process that accepted the start command.</summary>
         public required int Run { get; init; }
 
-        /// <summary>An older start of the same name has not ended yet.</summary>
+        /// <summary>True while the start waits for an earlier run of the same resource to end.</summary>
         public bool IsWaiting { get; set; } = true;
 
         public bool Runs { get; set; }
 
         public bool IsStopping { get; set; }
 
-        /// <summary>The lease was over since it began: renewed or not, it has to end.</summary>
+        /// <summary>True if the lease has expired since the start. The resource must then stop, even if the lease is renewed.</summary>
         public bool IsLetGo { get; set; }
 
-        /// <summary>It was asked to stop, and nothing but the end of the machine's power is sure to end it.</summary>
+        /// <summary>True if the stop has hung, so that only a power-off is certain to end the resource.</summary>
         public bool IsStuck { get; set; }
     }
 
-    /// <summary>What really runs here.</summary>
+    /// <summary>The resource processes that really run on this host.</summary>
     public Programs Programs { get; } = new();
 
-    /// <summary>Starts since the run began.</summary>
+    /// <summary>The number of resource starts since the simulation began.</summary>
     public int Started { get; private set; }
 
-    /// <summary>It is frozen, or none runs.</summary>
+    /// <summary>True while the keeper is frozen or not running.</summary>
     public bool IsAway => world.Now < _awayUntil;
 
-    /// <summary>When it is awake again.</summary>
+    /// <summary>The earliest time at which the keeper can act.</summary>
     public long AwakeAt => Math.Max(world.Now, _awayUntil);
 
-    /// <summary>What the lease covers, as it tells a daemon.</summary>
+    /// <summary>The resources that the keeper holds, as it reports them to a daemon.</summary>
     public IReadOnlyList<HeldResource> Holding => [.. _starts.Values.Select(start => new HeldResource(host.Id, start.Spec.Name, start.Hold, start.Runs && !start.IsStopping))];
 
-    /// <summary>How starts ended, for a daemon that may not have heard of it.</summary>
+    /// <summary>How the last run of each resource ended, for a daemon that may have missed the report.</summary>
     public IReadOnlyList<Operation.Ended> Ended => [.. _ended.Values];
 
-    /// <summary>What it said last of a start that has ended; null: nothing.</summary>
+    /// <summary>Returns the last end report that the keeper sent for a start number, or null if there is none.</summary>
     public Operation.Ended? Said(ulong hold) => _said.GetValueOrDefault(hold);
 
     private KeeperHabits? Habits => world.Keepers;
 
-    /// <summary>The lease covers a start of this resource now; until when.</summary>
-    /// <param name="name">Of the resource.</param>
-    /// <param name="leastRules">Starts that were given by older ones are passed over.</param>
+    /// <summary>Returns the lease expiry if the lease currently covers a run of the resource, and otherwise null.</summary>
+    /// <param name="name">The resource name.</param>
+    /// <param name="leastRules">Runs that were assigned under an older protocol version than this are ignored.</param>
     public long? KeepsUntil(string name, uint leastRules = 0)
     {
         if (world.Now >= _leaseEnd) return null;
@@ -87,35 +87,35 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
         return null;
     }
 
-    /// <summary>How long it takes to tell a new daemon what it has.</summary>
+    /// <summary>Returns a random delay until the keeper reports its resources to a new daemon.</summary>
     public long DrawAnswerTime() => Habits is { } habits ? Draw(50_000_000, habits.AnswerMax) : CommandDelay;
 
-    /// <summary>The page that daemon and keeper share: this machine may hold what it has until then.</summary>
+    /// <summary>Sets the lease expiry, as the daemon does in the memory page that it shares with the keeper.</summary>
     public void Extend(long until)
     {
-        if (world.Now >= _leaseEnd) LetGo();   // its end and this are due at the same instant: what was let go stays so
+        if (world.Now >= _leaseEnd) LetGo();   // a renewal at the instant of expiry does not save the resources
         if (world.Now >= _leaseEnd) EndWorks(_leaseEnd);
         _leaseEnd = _isKept ? until : Math.Max(_leaseEnd, until);
         if (!_isKept) return;
-        _isKept = _isLeaseWatched = false;   // it ends sooner than it was to
+        _isKept = _isLeaseWatched = false;   // the lease may now expire earlier than the scheduled check
         WatchLease();
     }
 
-    /// <summary>The daemon ends, and this machine goes on with what it has until the next one says how long it may.</summary>
+    /// <summary>Extends the lease for a daemon restart. The resources keep running until the given time, or until the next daemon sets a new expiry.</summary>
     public void Keep(long until)
     {
         Extend(until);
         _isKept = true;
     }
 
-    /// <summary>This machine may hold nothing from here on.</summary>
+    /// <summary>Expires the lease immediately.</summary>
     public void EndLease()
     {
         _leaseEnd = world.Now;
         LetGo();
     }
 
-    /// <summary>The daemon has it start a resource, by a lease that lasts until then.</summary>
+    /// <summary>Accepts the daemon's command to start a resource, issued under a lease that lasts until the given time.</summary>
     public void TakeStart(ResourceSpec spec, ulong hold, uint rules, long until = long.MaxValue) => Do(OrderDelay(), () =>
     {
         Begin(spec, hold, rules, until);
@@ -128,21 +128,21 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
         else Do(OrderDelay(), () => BeginToStop(name, hold));
     }
 
-    /// <summary>It does nothing for a while; what was said to it waits.</summary>
+    /// <summary>Freezes the keeper for the given time in nanoseconds. Commands stay queued meanwhile.</summary>
     public void Freeze(long duration) => BeAway(duration, "is frozen");
 
-    /// <summary>It ends, and the next one takes over after a while. What was said to it and not done is lost.</summary>
-    /// <param name="duration">Until the next one serves.</param>
-    /// <param name="withPrograms">All that it has started ends with it.</param>
+    /// <summary>Kills the keeper; a new one takes over after a delay. Commands that it has not executed yet are lost.</summary>
+    /// <param name="duration">The time in nanoseconds until the new keeper is ready.</param>
+    /// <param name="withPrograms">Whether the resource processes are killed too.</param>
     public void Die(long duration, bool withPrograms)
     {
         _run++;
         EndWorks(world.Now);
         if (withPrograms) Programs.EndAll();
-        BeAway(duration, withPrograms ? "and all that it runs are killed" : "is killed");
+        BeAway(duration, withPrograms ? "and its resource processes are killed" : "is killed");
     }
 
-    /// <summary>The machine is another one, or was without power: nothing is left.</summary>
+    /// <summary>Discards all keeper state and processes, after the host was replaced or lost power.</summary>
     public void Clear()
     {
         (_run, _guard) = (_run + 1, _guard + 1);
@@ -154,7 +154,7 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
         (_leaseEnd, _awayUntil, _isKept) = (0, 0, false);
     }
 
-    /// <summary>It is awake from here on.</summary>
+    /// <summary>Ends a freeze or outage of the keeper immediately.</summary>
     public void Wake()
     {
         if (!IsAway) return;
@@ -170,7 +170,7 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
         world.At(awake, () => { if (awake == _awayUntil) LookAround(); });
     }
 
-    /// <summary>Orders come through one socket: who was frozen does them in their order when it wakes.</summary>
+    /// <summary>Returns the delay until the next command is executed. Commands arrive through one socket, so a frozen keeper executes them in order when it wakes.</summary>
     private long OrderDelay()
     {
         if (Habits is null) return CommandDelay;
@@ -180,7 +180,7 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
 
     private long Draw(long min, long max) => (long)random.LogBetween(min, Math.Max(min, max));
 
-    /// <summary>Does something once it is awake, if it is still the same process.</summary>
+    /// <summary>Schedules an action for when the keeper is awake. The action is dropped if the keeper has been restarted by then.</summary>
     private void Do(long after, Action deed)
     {
         var run = _run;
@@ -192,7 +192,7 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
         });
     }
 
-    /// <summary>What happened while it was frozen, or while there was none.</summary>
+    /// <summary>Catches up on the lease expiry and process exits that happened while the keeper was frozen or not running.</summary>
     private void LookAround()
     {
         if (world.Now >= _leaseEnd) LetGo();
@@ -237,7 +237,7 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
         Launch(next);
     }
 
-    /// <summary>Runs it as soon as nothing of an older start is left.</summary>
+    /// <summary>Launches a resource as soon as no earlier run of it is left.</summary>
     private void Launch(Start next)
     {
         if (!IsKnown(next) || !next.IsWaiting) return;
@@ -272,12 +272,12 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
         else if (!start.IsStopping) Stop(start);
     }
 
-    /// <summary>Asks the program to stop, which it does in its own time, whatever becomes of the keeper.</summary>
+    /// <summary>Asks a resource process to stop. It exits after a random delay, even if the keeper freezes or dies meanwhile.</summary>
     private void Stop(Start start)
     {
         start.IsStopping = true;
         if (NeverStops(start) || Sticks(start)) return;
-        var takes = Draw(StepDelay, Habits!.StopMax);   // not null: without habits each stop ends at once
+        var takes = Draw(StepDelay, Habits!.StopMax);   // not null: without configured delays, every stop completes immediately
         world.Trace(host, $"stops {start.Spec.Name} ({start.Hold:x}), which takes {takes / 1_000_000} ms");
         world.At(world.Now + takes, () => Programs.End(start.Hold));
         Do(takes, () => { if (IsKnown(start)) Finish(start, hasFailed: false, leaseEnded: false, "it was stopped"); });
@@ -286,18 +286,18 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
     private void End(string name, ulong hold)
     {
         if (_starts.TryGetValue((name, hold), out var start)) Forget(start);
-        world.Trace(host, $"has stopped {name} ({hold:x})");
+        world.Trace(host, $"stopped {name} ({hold:x})");
         Tell(new Operation.Ended(name, hold, false, false, "it was stopped"));
     }
 
     private void Finish(Start start, bool hasFailed, bool leaseEnded, string reason)
     {
         Forget(start);
-        world.Trace(host, leaseEnded ? $"lets {start.Spec.Name} go: the lease is over" : $"has nothing left of {start.Spec.Name} ({start.Hold:x}): {reason}");
+        world.Trace(host, leaseEnded ? $"stops {start.Spec.Name}: the lease expired" : $"has no process left of {start.Spec.Name} ({start.Hold:x}): {reason}");
         Tell(new Operation.Ended(start.Spec.Name, start.Hold, hasFailed, leaseEnded, reason));
     }
 
-    /// <summary>Nothing of it is left: what still runs is killed.</summary>
+    /// <summary>Removes the record of a resource run and kills its remaining process.</summary>
     private void Forget(Start start)
     {
         _starts.Remove((start.Spec.Name, start.Hold));
@@ -323,7 +323,7 @@ internal sealed partial class VirtualKeeper(World world, Host host, SeededRandom
         });
     }
 
-    /// <summary>The lease is over: an address is silent from here on, and a keeper that is awake ends the rest.</summary>
+    /// <summary>Handles lease expiry. The resources count as released at once, as a virtual IP would be; an awake keeper also stops their processes.</summary>
     private void LetGo()
     {
         foreach (var start in _starts.Values.ToArray())

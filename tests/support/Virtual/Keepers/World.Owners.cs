@@ -2,27 +2,28 @@ using Membership.Failover;
 
 namespace Membership.Virtual;
 
-/// <content>Who may start a resource, seen by one who sees all machines at the same instant.</content>
+/// <content>Checks the resource ownership invariants with a global view of all hosts at the same instant.</content>
 public sealed partial class World
 {
     /// <summary>
-    /// I41: no machine starts a resource that a lease still covers on another one; only what is served on both sides of a cut may run there too.
-    /// The first rules knew no keepers that answer late: what they gave is judged only where there are none.
-    /// I51: what must never run twice starts only where no process of it is left on any machine, whatever its keeper or a lease says.
-    /// I57: nothing starts on a machine that is about to be switched off.
+    /// Checks the invariants for a resource start.
+    /// I41: no node starts a resource that a lease still covers on another node, unless the resource may run in both partitions.
+    /// Protocol version 0 does not handle keepers that respond late, so its assignments are checked only in runs without keeper delays.
+    /// I51: an exclusive resource starts only if none of its processes is left on any host, whatever a keeper or a lease claims.
+    /// I57: no resource starts on a node that is about to be fenced.
     /// </summary>
     internal void CheckStart(Host host, ResourceSpec spec, ulong hold, uint rules)
     {
         if (Keepers is not null && rules == 0) return;
         if (KnowsWhoGoes && rules >= 2 && Hosts.FirstOrDefault(other => other.Keeper.IsSwitchingOff(host)) is { } shooter)
-            throw new PromiseBrokenException("I57", $"node {host.Id} starts {spec.Name} ({hold:x}), and node {shooter.Id} is about to switch that machine off");
+            throw new PromiseBrokenException("I57", $"node {host.Id} starts {spec.Name} ({hold:x}) while node {shooter.Id} is about to fence it");
         var leastRules = Keepers is null ? 0u : 1;
         foreach (var other in Hosts)
         {
             if (other != host && !spec.ServesBothSides && other.Keeper.KeepsUntil(spec.Name, leastRules) is { } until)
-                throw new PromiseBrokenException("I41", $"node {host.Id} starts {spec.Name} ({hold:x}) while node {other.Id} has it for {(until - Now) / 1e6:F1} ms more");
+                throw new PromiseBrokenException("I41", $"node {host.Id} starts {spec.Name} ({hold:x}) while node {other.Id} holds it for another {(until - Now) / 1e6:F1} ms");
             if (spec.Exclusive && other.Keeper.Programs.Find(spec.Name) is { } program && program.Rules >= leastRules)
-                throw new PromiseBrokenException("I51", $"node {host.Id} starts {spec.Name} ({hold:x}), which must never run twice, while it runs on node {other.Id} ({program.Hold:x}){(other.Keeper.IsAway ? ", whose keeper is away" : "")}");
+                throw new PromiseBrokenException("I51", $"node {host.Id} starts the exclusive resource {spec.Name} ({hold:x}) while it runs on node {other.Id} ({program.Hold:x}){(other.Keeper.IsAway ? ", whose keeper is frozen or dead" : "")}");
         }
     }
 }

@@ -5,48 +5,48 @@ using Membership.Totem;
 
 namespace Membership.Virtual;
 
-/// <summary>The power of a simulated machine, and what its node has its keeper do about that of others.</summary>
+/// <summary>Simulates a host's power state and the fencing actions that its node runs through its keeper.</summary>
 public sealed partial class Host
 {
-    /// <summary>The first rules that know of power: an older daemon asks for nothing of all this.</summary>
+    /// <summary>The first protocol version that supports fencing. Older daemons use neither fence devices nor watchdogs.</summary>
     private const uint PowerRules = 2;
 
-    private readonly SortedSet<NodeId> _switchedOffBy = [];   // and it has not met them since
-    private long _neededUntil;   // somebody had to be switched off, as its table said
+    private readonly SortedSet<NodeId> _switchedOffBy = [];   // the nodes that fenced this host and have not shared a view with it since
+    private long _neededUntil;   // the last time at which this node's resource table required fencing
 
-    /// <summary>Null: nothing cuts its power.</summary>
+    /// <summary>The fence devices of this host, or null if it has none.</summary>
     internal Outlets? Outlets { get; }
 
     internal Watchdog? Watchdog { get; }
 
-    /// <summary>It gets power, if nobody has switched it off.</summary>
+    /// <summary>True if the host has mains power, so that it runs unless it has been fenced.</summary>
     internal bool HasMains { get; private set; } = true;
 
-    /// <summary>Devices have cut its power: it stays off until somebody switches it on.</summary>
+    /// <summary>True if fence devices have cut the host's power. The host stays off until it is powered on again.</summary>
     public bool IsSwitchedOff => Outlets is { AreOff: true };
 
-    /// <summary>How often that happened since the run began.</summary>
+    /// <summary>How many times this host has been fenced since the run began.</summary>
     public int TimesSwitchedOff { get; private set; }
 
-    /// <summary>How often its watchdog reset it.</summary>
+    /// <summary>How many times the watchdog has reset this host.</summary>
     public int TimesReset { get; private set; }
 
-    /// <summary>A watchdog resets it.</summary>
+    /// <summary>True if this host has a watchdog.</summary>
     public bool HasWatchdog => Watchdog is not null;
 
-    /// <summary>What its devices would say now.</summary>
+    /// <summary>The power status that this host's fence devices would currently report.</summary>
     public PowerAnswer PowerStatus => Outlets?.Status ?? PowerAnswer.Unknown;
 
-    /// <summary>Its devices do not answer for a while.</summary>
+    /// <summary>Makes this host's fence devices unresponsive for the given time in nanoseconds.</summary>
     public void LoseDevices(long duration) => Outlets?.Die(duration);
 
-    /// <summary>Somebody goes there and switches it on.</summary>
+    /// <summary>Powers the host on manually, as an operator on site would.</summary>
     public void SwitchOnByHand() => Outlets?.SwitchOnByHand();
 
-    /// <summary>When so many nanoseconds have passed by its own clock.</summary>
+    /// <summary>Returns the global time at which the given number of nanoseconds will have passed on this host's clock.</summary>
     internal long In(long nanoseconds) => Global(new Instant(Local.Nanoseconds + nanoseconds));
 
-    /// <summary>It was switched off.</summary>
+    /// <summary>Handles this host being fenced by another node.</summary>
     internal void SwitchedOff(Host by)
     {
         TimesSwitchedOff++;
@@ -55,7 +55,7 @@ public sealed partial class Host
         _world.CheckSwitchedOff(by, this);
     }
 
-    /// <summary>Its watchdog had no feed in time.</summary>
+    /// <summary>Resets the host because its watchdog was not fed in time.</summary>
     internal void Reset()
     {
         _world.Trace(this, "is reset by its watchdog");
@@ -64,13 +64,13 @@ public sealed partial class Host
         BootSoon();
     }
 
-    /// <summary>It has power again, and starts all by itself.</summary>
-    internal void BootSoon() => _world.At(_world.Now + (long)_random.LogBetween(100e6, _world.Power!.BootMax), () =>   // not null: who asks belongs to it
+    /// <summary>Schedules the automatic boot of the host after its power has returned.</summary>
+    internal void BootSoon() => _world.At(_world.Now + (long)_random.LogBetween(100e6, _world.Power!.BootMax), () =>   // not null: only fence devices and watchdogs call this
     {
         if (_isWithoutPower && HasMains) Start(hasDisk: true);
     });
 
-    /// <summary>What the daemon tells its node of the power of machines when it has started.</summary>
+    /// <summary>Passes the fencing configuration to the node, as the daemon does at startup.</summary>
     private void TellPlan(MembershipNode node)
     {
         if (_world.Power is not { } power || KnowsRules < PowerRules) return;
@@ -78,7 +78,7 @@ public sealed partial class Host
         node.OnPowerPlan(Local, new PowerPlan([.. targets], power.Delay, ForLocks: false), this);
     }
 
-    /// <summary>The keeper answers: it guards the machine from here on, and the others have to know before it is given anything.</summary>
+    /// <summary>Arms the watchdog once the keeper responds, and reports it to the node. The other nodes must know of the watchdog before they assign resources to this one.</summary>
     private void TellWatchdog(MembershipNode node)
     {
         if (Watchdog is null || KnowsRules < PowerRules) return;
@@ -89,21 +89,21 @@ public sealed partial class Host
     void INodeObserver.RunFencingAction(PowerOrder order)
     {
         var target = _world.Hosts.First(host => host.Id == order.Node);
-        if (_world.TraceSink is not null) _world.Trace(this, $"has its keeper do {order.Deed} to node {order.Node} within {order.Within.TotalMilliseconds:F0} ms");
+        if (_world.TraceSink is not null) _world.Trace(this, $"asks its keeper to run {order.Deed} on node {order.Node} within {order.Within.TotalMilliseconds:F0} ms");
         if (order.Deed == PowerDeed.SwitchOff) _world.CheckShot(this, target);
-        if (!ReachesKeeper || target.Outlets is not { } outlets) return;   // the node goes on when the time of the order is over
+        if (!ReachesKeeper || target.Outlets is not { } outlets) return;   // the node continues when the action times out
         var generation = Generation;
         Keeper.TakePower(order, outlets, Global(Local + order.Within), answer =>
         {
-            if (_world.TraceSink is not null) _world.Trace(this, $"hears that node {order.Node} is {answer}");
-            TellNode(generation, node => node.OnPower(Local, order.Number, answer, $"the devices say {answer}", this));
+            if (_world.TraceSink is not null) _world.Trace(this, $"receives power status {answer} for node {order.Node}");
+            TellNode(generation, node => node.OnPower(Local, order.Number, answer, $"the fence devices report {answer}", this));
         });
     }
 
-    /// <summary>It was switched off by this one, and has not met it since.</summary>
+    /// <summary>Returns true if the other host fenced this one and the two have not shared a view since.</summary>
     internal bool HasNotMetSince(Host other) => _switchedOffBy.Contains(other.Id);
 
-    /// <summary>Its table had something, at some time from this one on, for which a machine is switched off.</summary>
+    /// <summary>Returns true if this node's resource table has contained a reason for fencing at some time since the given instant.</summary>
     internal bool NeededSince(long instant) => _neededUntil >= instant;
 
     private void NoteMet(View view) => _switchedOffBy.ExceptWith(view.Members.Select(static member => member.Node));

@@ -2,33 +2,33 @@ using Membership.Failover;
 
 namespace Membership.Virtual;
 
-/// <summary>What cuts the power of the machines of a run, and what resets them. Lists are by position; times are in nanoseconds where they have no type.</summary>
+/// <summary>The fence devices and watchdogs of a run. Lists are indexed by host position; plain numeric times are in nanoseconds.</summary>
 public sealed record PowerHabits
 {
-    /// <summary>How many supplies each machine has, each with an outlet that can be switched; 0: nobody can switch it off.</summary>
+    /// <summary>The number of power supplies of each host, each with a switched outlet. A host with 0 cannot be fenced.</summary>
     public required IReadOnlyList<int> Supplies { get; init; }
 
-    /// <summary>What the devices say of a machine that has lost its power by itself.</summary>
+    /// <summary>The status that the devices report for a host that has lost mains power.</summary>
     public required PowerAnswer OfLost { get; init; }
 
-    /// <summary>Whoever switches a machine off, and asks after it, is ended after so long.</summary>
+    /// <summary>The timeout for powering a host off and verifying its status.</summary>
     public required TimeSpan OffWithin { get; init; }
 
-    /// <summary>Of a pair that is cut: how long the one that ran less waits.</summary>
+    /// <summary>In a partitioned two-node cluster, how long the node that ran fewer resources waits before it fences.</summary>
     public required TimeSpan Delay { get; init; }
 
-    /// <summary>Most devices need a moment; the slowest ones so long.</summary>
+    /// <summary>The maximum delay of a slow fence device. Most operations are much faster.</summary>
     public required long SwitchMax { get; init; }
 
-    /// <summary>Share of orders that a device calls done without doing anything.</summary>
+    /// <summary>The fraction of commands for which a device reports success without acting.</summary>
     public required double Lies { get; init; }
 
-    /// <summary>A machine is reset so long after the last feed of its watchdog; 0: it has none.</summary>
+    /// <summary>The watchdog timeout of each host, or 0 if the host has no watchdog.</summary>
     public required IReadOnlyList<long> Watchdogs { get; init; }
 
-    /// <summary>Until a machine that has power again has a daemon.</summary>
+    /// <summary>The maximum time from power-on until the host's daemon starts.</summary>
     public required long BootMax { get; init; }
 
-    /// <summary>Share of stops that do not come to an end, of resources whose machine is switched off for that.</summary>
+    /// <summary>The fraction of stops that hang, among resources whose node is fenced on a stop failure.</summary>
     public required double Sticks { get; init; }
 }

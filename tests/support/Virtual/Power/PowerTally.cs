@@ -1,9 +1,9 @@
 namespace Membership.Virtual;
 
-/// <summary>What became of the power of machines in a run.</summary>
-/// <param name="SwitchedOff">By devices.</param>
-/// <param name="Reset">By their watchdogs.</param>
-/// <param name="Stuck">Stops that did not end.</param>
+/// <summary>Counters of fencing activity in one run.</summary>
+/// <param name="SwitchedOff">How many times fence devices powered a host off.</param>
+/// <param name="Reset">How many times a watchdog reset a host.</param>
+/// <param name="Stuck">How many resource stops hung.</param>
 public readonly record struct PowerTally(int SwitchedOff, int Reset, int Stuck)
 {
     public PowerTally Plus(PowerTally other) => new(SwitchedOff + other.SwitchedOff, Reset + other.Reset, Stuck + other.Stuck);

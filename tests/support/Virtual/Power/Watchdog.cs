@@ -1,6 +1,6 @@
 namespace Membership.Virtual;
 
-/// <summary>The watchdog of a simulated machine: resets it so long after the last feed, by the clock of that machine.</summary>
+/// <summary>The watchdog of a simulated host. It resets the host when the timeout has passed since the last feed, measured on that host's clock.</summary>
 internal sealed class Watchdog(World world, Host host, long time)
 {
     private long _resetsAt = long.MaxValue;
@@ -10,7 +10,7 @@ internal sealed class Watchdog(World world, Host host, long time)
 
     public bool IsArmed => _resetsAt != long.MaxValue;
 
-    /// <summary>Fed in time it is fed so often.</summary>
+    /// <summary>The interval in nanoseconds at which a healthy keeper feeds the watchdog.</summary>
     public long Pace => time / 4;
 
     public void Feed()
@@ -19,7 +19,7 @@ internal sealed class Watchdog(World world, Host host, long time)
         if (!_isWatched) Watch();
     }
 
-    /// <summary>The machine has no power.</summary>
+    /// <summary>Disarms the watchdog when the host loses power.</summary>
     public void Disarm() => _resetsAt = long.MaxValue;
 
     private void Watch()

@@ -2,10 +2,10 @@ using Membership.Links;
 
 namespace Membership.Virtual;
 
-/// <content>Who may switch off whom, seen by one who sees all machines at the same instant.</content>
+/// <content>Checks the fencing invariants with a global view of all hosts at the same instant.</content>
 public sealed partial class World
 {
-    /// <summary>A node that has run for so long may switch off whom it has never met, by its own clock, which may be fast.</summary>
+    /// <summary>After this uptime in nanoseconds, a node may fence nodes that it has never seen. The value allows for a fast clock.</summary>
     private const long StrangersComeWithin = 100_000_000_000;
 
     private readonly SortedSet<NodeId> _unwanted = [];
@@ -14,13 +14,13 @@ public sealed partial class World
 
     public PowerTally PowerTally => new(Hosts.Sum(static host => host.TimesSwitchedOff), Hosts.Sum(static host => host.TimesReset), Hosts.Sum(static host => host.Keeper.TimesStuck));
 
-    /// <summary>Until a machine that has power again has a daemon.</summary>
+    /// <summary>The maximum time in nanoseconds from power-on until a host's daemon starts.</summary>
     public long BootMax => Power?.BootMax ?? 0;
 
-    /// <summary>Devices do what they say, and all that is to stop does.</summary>
+    /// <summary>True once fence devices work reliably and resource stops no longer hang.</summary>
     internal bool IsPowerCalm { get; private set; }
 
-    /// <summary>From here on devices do what they say, and all that is to stop does.</summary>
+    /// <summary>Ends all fencing faults: from now on fence devices work reliably and resource stops do not hang.</summary>
     public void CalmPower()
     {
         IsPowerCalm = true;
@@ -31,34 +31,34 @@ public sealed partial class World
         }
     }
 
-    /// <summary>An operator says that a machine is to be off: nobody has to wait for it.</summary>
+    /// <summary>Records that an operator has requested fencing of a node, so that it may be fenced even if no resource waits for it.</summary>
     public void NoteUnwanted(NodeId node) => _unwanted.Add(node);
 
-    /// <summary>Of some machine an operator has said so, at some time.</summary>
+    /// <summary>True if an operator has requested fencing of any node during this run.</summary>
     public bool WasAnyUnwanted => _unwanted.Count > 0;
 
-    /// <summary>Of this one.</summary>
+    /// <summary>Returns true if an operator has requested fencing of this node during this run.</summary>
     public bool WasUnwanted(NodeId node) => _unwanted.Contains(node);
 
-    /// <summary>One side at a time can be quorate: whoever gives something to a machine knows that it is about to be switched off (I57).</summary>
+    /// <summary>Enables the check of I57. Set it if only one partition at a time can be quorate, so that placement always knows which node is about to be fenced.</summary>
     public bool KnowsWhoGoes { get; set; }
 
     /// <summary>
-    /// A node has its keeper switch off another machine. I53: not the one that switched it off itself, before the two have met again: else each would come back and switch off the other, in turn for ever.
-    /// I55: only where something that must never run twice waits for it, or could not end there; or where it can act alone.
+    /// Checks a node's decision to fence another. I53: a node does not fence the node that fenced it until the two have shared a view again; otherwise they would fence each other in an endless loop.
+    /// I55: a node is fenced only if an exclusive resource waits for it or failed to stop on it, or if the node can be quorate alone.
     /// </summary>
     internal void CheckShot(Host by, Host target)
     {
         if (WasUnwanted(target.Id)) return;
         if (by.HasNotMetSince(target) && Now - by.StartedMachineAt < StrangersComeWithin)
-            throw new PromiseBrokenException("I53", $"node {by.Id} switches node {target.Id} off, which had done the same to it, and the two have not met since");
-        if (by.Node!.Quorum.QuorateAlone.Contains(target.Id)) return;   // not null: it says so
-        if (!by.NeededSince(Now - (long)(Power!.OffWithin * 3).TotalNanoseconds)) throw new PromiseBrokenException("I55", $"node {by.Id} switches node {target.Id} off, and nothing waits for that");   // not null: there are devices
+            throw new PromiseBrokenException("I53", $"node {by.Id} fences node {target.Id}, which had fenced it, although the two have not shared a view since");
+        if (by.Node!.Quorum.QuorateAlone.Contains(target.Id)) return;   // not null: the node is the caller
+        if (!by.NeededSince(Now - (long)(Power!.OffWithin * 3).TotalNanoseconds)) throw new PromiseBrokenException("I55", $"node {by.Id} fences node {target.Id} although no resource requires it");   // not null: there are devices
     }
 
-    /// <summary>I54: somebody is left to switch the others on again.</summary>
+    /// <summary>Checks I54: at least one host is not fenced, so that it can power the others on again.</summary>
     internal void CheckSwitchedOff(Host by, Host target)
     {
-        if (Hosts.All(static host => host.IsSwitchedOff)) throw new PromiseBrokenException("I54", $"node {by.Id} had node {target.Id} switched off, and all machines are off by now");
+        if (Hosts.All(static host => host.IsSwitchedOff)) throw new PromiseBrokenException("I54", $"node {by.Id} fenced node {target.Id}, and now all hosts are powered off");
     }
 }
