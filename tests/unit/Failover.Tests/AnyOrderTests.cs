@@ -1,6 +1,6 @@
 namespace Membership.Failover.Tests;
 
-/// <summary>Losses, failures and the words of operators in any order. Each <see cref="Machine"/> checks that nobody else has what it starts.</summary>
+/// <summary>Applies node losses, resource failures and operator commands in random order. Each <see cref="Machine"/> checks that no other node holds a resource that it starts.</summary>
 public sealed class AnyOrderTests
 {
     private const string Resources = "ip prefer=2,1 failback=always; web with=ip restarts=1; db prefer=3 exclusive; log after=db apart=ip; job only=1,4 failback=2s; mail";
@@ -50,7 +50,7 @@ public sealed class AnyOrderTests
         }
     }
 
-    /// <summary>All are there, nothing is broken, and every word of an operator is taken back.</summary>
+    /// <summary>Brings the cluster to rest: all nodes rejoin, all resources are repaired and all operator commands are undone.</summary>
     private static void Rest(Cluster cluster)
     {
         foreach (var machine in cluster.Machines) machine.Broken.Clear();

@@ -1,6 +1,6 @@
 namespace Membership.Failover.Tests;
 
-/// <summary>A daemon is started anew, and what its node has goes on meanwhile: each <see cref="Machine"/> throws when another one starts it too.</summary>
+/// <summary>Tests that a node's resources keep running while its daemon restarts. Each <see cref="Machine"/> throws if it starts a resource that another node still holds.</summary>
 public sealed class AwayTests
 {
     private static readonly TimeSpan Time = TimeSpan.FromSeconds(10);
@@ -52,7 +52,7 @@ public sealed class AwayTests
         cluster.Views([1, 2, 3]);
         cluster.Run(0.1);
 
-        Assert.False(cluster[2].Keep(Time));   // its keeper has not answered yet, and has db
+        Assert.False(cluster[2].Keep(Time));   // its keeper still runs db but has not reported yet
     }
 
     [Fact]
@@ -186,7 +186,7 @@ public sealed class AwayTests
         return cluster;
     }
 
-    /// <summary>Its daemon has left the ring, and the next one is on its way.</summary>
+    /// <summary>Makes the daemon of node 2 leave the ring and restart, without rejoining yet.</summary>
     private static void Restart(Cluster cluster)
     {
         cluster[2].RestartDaemon();
@@ -202,7 +202,7 @@ public sealed class AwayTests
         cluster[2].KeeperAnswers();
         cluster.Part([1, 2, 3]);
         cluster.Install();
-        cluster[1].Companions = cluster[3].Companions = [cluster[1], cluster[3]];   // they hear what its keeper has, and it does not hear them
+        cluster[1].Companions = cluster[3].Companions = [cluster[1], cluster[3]];   // nodes 1 and 3 receive node 2's keeper report, but node 2 receives nothing from them
         cluster.Settle();
         Assert.Equal("db@2 running", cluster.Resources);
 
@@ -225,7 +225,7 @@ public sealed class AwayTests
         cluster.Views([1, 2, 3]);
         cluster.Run(0.5);
 
-        cluster[2].RestartDaemon();   // its keeper has not answered this one
+        cluster[2].RestartDaemon();   // the keeper has not reported to this daemon
         cluster.Views([1, 2, 3]);
         cluster.Run(3);
 

@@ -1,6 +1,6 @@
 namespace Membership.Failover.Tests;
 
-/// <summary>Somebody has started a resource on a machine beside the cluster: at boot, or by hand.</summary>
+/// <summary>Tests resources that were started outside the cluster's control, at boot or manually.</summary>
 public sealed class BesideTests
 {
     [Theory]

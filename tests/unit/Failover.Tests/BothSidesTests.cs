@@ -1,6 +1,6 @@
 namespace Membership.Failover.Tests;
 
-/// <summary>Two machines without a third: what may be served on both sides of a cut, and what becomes of it when they meet again.</summary>
+/// <summary>Tests a two-node cluster without a witness: which resources may run in both partitions of a split, and where they stay after the merge.</summary>
 public sealed class BothSidesTests
 {
     private const string Pair = "ip prefer=2,1 both; web with=ip both; db prefer=2 exclusive";

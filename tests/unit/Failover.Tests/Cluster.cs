@@ -5,16 +5,16 @@ using Membership.Totem;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>A few machines on virtual time. The test says who sees whom; more than half of all are quorate.</summary>
+/// <summary>A small test cluster in virtual time. The test defines the partitions; a partition with more than half of the nodes is quorate.</summary>
 internal sealed class Cluster
 {
-    /// <summary>Between two visits of the token.</summary>
+    /// <summary>The time between two token visits.</summary>
     private static readonly TimeSpan Rotation = TimeSpan.FromMilliseconds(10);
 
-    /// <param name="nodes">How many machines.</param>
-    /// <param name="resources">In all their files.</param>
-    /// <param name="alone">So many machines, the first ones, are quorate all alone.</param>
-    /// <param name="rules">Number of the rules in force.</param>
+    /// <param name="nodes">The number of nodes.</param>
+    /// <param name="resources">The resources in every node's configuration file, in the syntax of <see cref="SpecLine"/>.</param>
+    /// <param name="alone">How many nodes, counted from node 1, can be quorate alone.</param>
+    /// <param name="rules">The active cluster protocol version.</param>
     public Cluster(int nodes, string resources = "", int alone = 0, uint rules = QuorumOptions.NewestRules)
     {
         Rules = state => state with { ProtocolVersion = rules };
@@ -26,33 +26,33 @@ internal sealed class Cluster
 
     private static readonly LeaseTimes Times = new(TimeSpan.FromMilliseconds(2200), TimeSpan.FromMilliseconds(600));
 
-    /// <summary>How long a machine holds what it has.</summary>
+    /// <summary>The duration of a node's resource lease.</summary>
     public static TimeSpan Lease { get; } = ReplicationOptions.LeaseDurationFor(Times.LinkDown);
 
     public List<Machine> Machines { get; } = [];
 
     public Instant Now { get; private set; }
 
-    /// <summary>Sequence of the newest ring.</summary>
+    /// <summary>The sequence number of the newest ring.</summary>
     public uint Rings { get; set; }
 
-    /// <summary>That a ring has taken.</summary>
+    /// <summary>The number of messages that have been sent through the ring.</summary>
     public int Messages { get; set; }
 
-    /// <summary>Each message to the ring and each record on a disk, as bytes.</summary>
+    /// <summary>Every message sent to the ring and every record written to a disk, in hexadecimal.</summary>
     public List<string> Said { get; } = [];
 
-    /// <summary>What the keepers did, in its order.</summary>
+    /// <summary>The actions of all keepers, in order.</summary>
     public List<string> Log { get; } = [];
 
-    /// <summary>What cuts the power of these machines.</summary>
+    /// <summary>The fence devices of the nodes.</summary>
     public Devices Devices => field ??= new Devices(this);
 
     private IEnumerable<Machine> Awake => Machines.Where(machine => machine.Companions.Length > 0);
 
     public Machine this[int id] => Machines[id - 1];
 
-    /// <summary>All together and at rest.</summary>
+    /// <summary>Creates a cluster in which all nodes are in one view and at rest.</summary>
     public static Cluster Formed(int nodes, string resources = "", uint rules = QuorumOptions.NewestRules)
     {
         var cluster = new Cluster(nodes, resources, rules: rules);
@@ -62,10 +62,10 @@ internal sealed class Cluster
         return cluster;
     }
 
-    /// <summary>What quorum says of the rules; told to all by <see cref="JudgeAll"/>, and with the next view.</summary>
+    /// <summary>Modifies each quorum state, for example to set the protocol version. A change reaches the nodes with <see cref="JudgeAll"/> or the next view.</summary>
     public Func<QuorumState, QuorumState> Rules { get; set; }
 
-    /// <summary>What all members of the primary view say of the resources.</summary>
+    /// <summary>The resource states as text. Asserts that all members of the primary view report the same.</summary>
     public string Resources
     {
         get
@@ -75,7 +75,7 @@ internal sealed class Cluster
         }
     }
 
-    /// <summary>New rings, one for each side; who is on none is without power.</summary>
+    /// <summary>Forms a new ring for each partition and processes all resulting work. A node that is in no partition is powered off.</summary>
     public void Views(params int[][] sides)
     {
         Part(sides);
@@ -83,7 +83,7 @@ internal sealed class Cluster
         Settle();
     }
 
-    /// <summary>The rings end: each machine hears only those of its side, in the transitional view.</summary>
+    /// <summary>Ends the current rings and installs transitional views, in which each node receives messages only from its own partition.</summary>
     public void Part(params int[][] sides)
     {
         foreach (var machine in Machines) machine.Companions = [];
@@ -100,7 +100,7 @@ internal sealed class Cluster
         }
     }
 
-    /// <summary>The regular views of the sides begin.</summary>
+    /// <summary>Installs the regular view of each partition.</summary>
     public void Install()
     {
         Rings++;
@@ -111,14 +111,14 @@ internal sealed class Cluster
         }
     }
 
-    /// <summary>Quorum says something else about a view that runs already.</summary>
+    /// <summary>Changes the quorum state of a node's partition within its current view.</summary>
     public void Judge(int id, bool isQuorate, uint grant = 0, uint leastEra = 0)
     {
         foreach (var machine in this[id].Companions) machine.Judge(Verdict(machine, machine.View) with { IsQuorate = isQuorate, WitnessGranted = grant > 0, GrantNumber = grant, MinimumEra = leastEra });
         Settle();
     }
 
-    /// <summary>The verdict comes between two messages, at all members alike.</summary>
+    /// <summary>Delivers a fresh quorum state to all members at the same position between two messages.</summary>
     public void JudgeAll()
     {
         foreach (var machine in Awake.Where(static machine => machine.View is not null)) machine.Judge(Verdict(machine, machine.View));
@@ -130,7 +130,7 @@ internal sealed class Cluster
         Settle();
     }
 
-    /// <summary>An operator vouches that a machine is down.</summary>
+    /// <summary>Confirms that a node is down, as an operator would.</summary>
     public void ConfirmDown(int node) => Operate(new Operation.ConfirmDown(new NodeId((ushort)node)));
 
     public void Act(string name, ResourceAction action, int node = 0) => Operate(new Operation.Act(name, action, new NodeId((ushort)node)));
@@ -148,7 +148,7 @@ internal sealed class Cluster
         }
     }
 
-    /// <summary>The token comes round once, and what the machines say then waits for the ring.</summary>
+    /// <summary>Rotates the token once. Messages that the nodes submit in response stay queued.</summary>
     public void Rotate()
     {
         var before = Now;
@@ -157,7 +157,7 @@ internal sealed class Cluster
         foreach (var machine in Awake) machine.Tick();
     }
 
-    /// <summary>Time goes by and the token is lost.</summary>
+    /// <summary>Advances time while the token is lost.</summary>
     public void RunWithoutToken(double seconds)
     {
         for (var end = Now + TimeSpan.FromSeconds(seconds); Now < end;)
@@ -167,7 +167,7 @@ internal sealed class Cluster
         }
     }
 
-    /// <summary>Everything that is under way happens.</summary>
+    /// <summary>Processes all pending messages and keeper commands.</summary>
     public void Settle()
     {
         for (var isBusy = true; isBusy;)

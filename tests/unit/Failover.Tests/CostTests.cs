@@ -3,7 +3,7 @@ using Membership.Replication;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>What one operation costs every member while the token waits, at the limits of a configuration: counted, and not timed.</summary>
+/// <summary>Limits the work that one operation causes on each member while it holds up the token, at the maximum configuration size. The tests count steps instead of measuring time.</summary>
 public sealed class CostTests
 {
     private const int Resources = 500;
@@ -13,8 +13,8 @@ public sealed class CostTests
 
     public static TheoryData<string, Func<int, string>> Shapes => new()
     {
-        { "nothing", static _ => "" },
-        { "dearer nodes", static _ => $"prefer={AllNodes} failback=5s" },
+        { "no constraints", static _ => "" },
+        { "preferred nodes", static _ => $"prefer={AllNodes} failback=5s" },
         { "few nodes", static i => $"only={(i % Members) + 1}" },
         { "one chain", static i => i == 0 ? "" : $"with=r{i - 1}" },
         { "one group", static i => i == 0 ? "" : "with=r0" },
@@ -47,7 +47,7 @@ public sealed class CostTests
         return table.Steps - before;
     }
 
-    /// <summary>Everything that can run does.</summary>
+    /// <summary>Creates a table in which every resource that can run is running.</summary>
     private static ResourceTable Running(int count, Func<int, string> words)
     {
         var specs = SpecLine.Parse(string.Join(';', Enumerable.Range(0, count).Select(i => $"r{i} {words(i)}".TrimEnd())));

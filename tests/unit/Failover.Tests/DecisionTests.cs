@@ -4,7 +4,7 @@ using Membership.Replication;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>What is kept of decisions, and what the same code makes of it; the simulator does that with all that a node decides (I59).</summary>
+/// <summary>Tests the decision log and its replay. The simulator replays all of a node's decisions in the same way (I59).</summary>
 public sealed class DecisionTests : IFailoverEffects
 {
     private static readonly NodeId Self = new(1);
@@ -30,7 +30,7 @@ public sealed class DecisionTests : IFailoverEffects
         var steps = _log.Steps.ToList();
         Assert.Null(DecisionReplay.Run(Self, steps));
 
-        // As if the rule had been another one when it was decided.
+        // Alter a recorded decision, as if different placement code had made it.
         var place = steps.FindLastIndex(static step => step.Decided.Any(static decided => decided.Key == "db"));
         steps[place] = steps[place] with { Decided = [.. steps[place].Decided.Where(static decided => decided.Key != "db"), KeyValuePair.Create("db", "Running on node 2")] };
         var difference = DecisionReplay.Run(Self, steps);
@@ -94,26 +94,26 @@ public sealed class DecisionTests : IFailoverEffects
 
     void IFailoverEffects.StartResource(ResourceSpec spec, ulong hold)
     {
-        // No keeper is there.
+        // These tests have no keeper.
     }
 
     void IFailoverEffects.StopResource(string name, ulong hold, TimeSpan? within)
     {
-        // As above.
+        // These tests have no keeper.
     }
 
     void IFailoverEffects.SubmitOperation(ReadOnlySpan<byte> operation)
     {
-        // The test says what is ordered.
+        // Each test applies the ordered operations itself.
     }
 
     void IFailoverEffects.OperationDone(ulong number)
     {
-        // Nobody waits.
+        // No caller waits for completion.
     }
 
     void IFailoverEffects.ResourcesChanged(FailoverState state)
     {
-        // The test asks for the state.
+        // The tests read the state directly.
     }
 }

@@ -1,35 +1,35 @@
 namespace Membership.Failover.Tests;
 
-/// <summary>The power devices of a <see cref="Cluster"/>: what they say, and what was asked of them. A machine that is switched off here leaves the views only when the test says so.</summary>
+/// <summary>The fake fence devices of a <see cref="Cluster"/>. They respond to fencing actions and record them. A fenced node leaves the views only when the test forms new ones.</summary>
 internal sealed class Devices(Cluster cluster)
 {
-    /// <summary>Machines without power.</summary>
+    /// <summary>The nodes that are powered off.</summary>
     public SortedSet<int> Off { get; } = [];
 
-    /// <summary>Machines whose devices do not answer.</summary>
+    /// <summary>The nodes whose fence devices do not respond.</summary>
     public HashSet<int> Dead { get; } = [];
 
-    /// <summary>Machines whose devices say that all is done and do nothing.</summary>
+    /// <summary>The nodes whose fence devices report success without acting.</summary>
     public HashSet<int> Lying { get; } = [];
 
-    /// <summary>Nodes with a second level that reports "on" before the level that cut their power has answered.</summary>
+    /// <summary>The nodes with a second fencing level that reports "on" before the level that cut their power has responded.</summary>
     public HashSet<int> WithFasterLevelOn { get; } = [];
 
-    /// <summary>Nodes with a second level that does not respond, so that a power-on is never confirmed by all devices.</summary>
+    /// <summary>The nodes with a second fencing level that does not respond, so that a power-on is never confirmed by all devices.</summary>
     public HashSet<int> WithDeadLevel { get; } = [];
 
-    /// <summary>Members whose keeper takes an order to switch somebody, and never answers.</summary>
+    /// <summary>The members whose keeper accepts a command to power a node on or off but never responds.</summary>
     public HashSet<int> Silent { get; } = [];
 
-    /// <summary>Devices take an order, and answer none before its time is over.</summary>
+    /// <summary>If true, the devices accept every action but respond to none before it times out.</summary>
     public bool IsSlow { get; set; }
 
-    /// <summary>What was switched, in its order; asking is not.</summary>
+    /// <summary>The power-on and power-off commands, in order. Status queries are not recorded.</summary>
     public List<string> Switched { get; } = [];
 
     public int Asked { get; private set; }
 
-    /// <summary>All machines have devices for all others.</summary>
+    /// <summary>Configures every node with fence devices for all other nodes.</summary>
     public void Install(double delay = 12, double offWithin = 10, bool staysOff = false)
     {
         foreach (var machine in cluster.Machines)

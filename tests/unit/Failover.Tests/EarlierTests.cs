@@ -5,7 +5,7 @@ using Membership.Replication;
 namespace Membership.Failover.Tests;
 
 /// <summary>
-/// The table against the one of the first daemons that had resources (folder Earlier), which run in one cluster with later ones while that is upgraded: the same owners, reasons and obstacles, and the same bytes.
+/// Compares the resource table with the one from the first release that had resources (folder Earlier). Both run in one cluster during a rolling upgrade, so they must produce the same owners, reasons, obstacles and bytes.
 /// </summary>
 public sealed class EarlierTests
 {
@@ -52,14 +52,14 @@ public sealed class EarlierTests
                 earlier.Parted();
                 return "parted";
             default:
-                // Mostly keepers do what they are told: the interesting things happen where much runs.
+                // Keepers usually complete their commands, because the interesting cases arise when many resources are running.
                 var told = random.Next(3) > 0 ? now.Entries.FirstOrDefault(static entry => entry.Phase is Phase.Starting or Phase.Stopping) : null;
                 var entry = told ?? (now.Entries.Count == 0 ? new ResourceEntry(sections[0][0]) : now.Entries[random.Next(now.Entries.Count)]);
                 var sender = (told is not null || random.Next(4) > 0) && entry.Owner is { } owner ? owner : Node(random);
                 Operation operation = told is null ? Draw(random, entry, sections, now.ProbeNews) : told.Phase == Phase.Starting ? new Operation.Runs(told.Spec.Name, told.StartNumber) : new Operation.Ended(told.Spec.Name, told.StartNumber, false, false, "");
                 now.Apply(sender, operation);
                 earlier.Apply(sender, operation);
-                return $"node {sender} says {operation}";
+                return $"node {sender} submits {operation}";
         }
     }
 
@@ -99,7 +99,7 @@ public sealed class EarlierTests
         return $"a view of {string.Join(',', members.Keys)}";
     }
 
-    /// <summary>Resources with every kind of relation to those before them, or a few that run with each other and nothing else.</summary>
+    /// <summary>Generates a random resources section: either resources with all kinds of constraints on earlier ones, or a short colocation chain without other constraints.</summary>
     private static ResourceSpec[] Section(Random random)
     {
         if (random.Next(2) == 0)
@@ -128,7 +128,7 @@ public sealed class EarlierTests
             };
         }
 
-        random.Shuffle(specs);   // a resource may stand before what it runs with
+        random.Shuffle(specs);   // a resource may be listed before the one that it is colocated with
         return specs;
     }
 

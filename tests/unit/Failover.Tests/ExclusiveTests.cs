@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>What becomes of the resources of a node that is lost.</summary>
+/// <summary>Tests what happens to the exclusive and non-exclusive resources of a lost node.</summary>
 public sealed class ExclusiveTests
 {
     private const string Lost = "it was on node 3, which is gone and must not run it at the same time; it starts when that node is back, or when an operator confirms that it is down";
@@ -17,7 +17,7 @@ public sealed class ExclusiveTests
         Assert.Equal($"db blocked: {Lost}; web blocked: a node that is gone may still hold it for a moment", cluster.Resources);
         cluster.Run(0.01);
 
-        Assert.Equal($"db blocked: {Lost}; web@2 running", cluster.Resources);   // node 1 is kept for db
+        Assert.Equal($"db blocked: {Lost}; web@2 running", cluster.Resources);   // node 1 is reserved for db
     }
 
     [Fact]
@@ -89,11 +89,11 @@ public sealed class ExclusiveTests
         var cluster = Cluster.Formed(3, "db prefer=3; web prefer=3");
         foreach (var machine in cluster.Machines) machine.ReadSection("db prefer=3 exclusive; web prefer=3");
         cluster.Run(1);
-        Assert.Equal(["3 hears that db must never run twice"], cluster.Log);
+        Assert.Equal(["3 marks db as exclusive"], cluster.Log);
 
         foreach (var machine in cluster.Machines) machine.ReadSection("db prefer=3; web prefer=3");
         cluster.Run(1);
-        Assert.Equal("3 hears that db may run twice", cluster.Log[^1]);
+        Assert.Equal("3 marks db as non-exclusive", cluster.Log[^1]);
     }
 
     [Fact]
@@ -106,6 +106,6 @@ public sealed class ExclusiveTests
         foreach (var machine in cluster.Machines) machine.KeeperAnswers();
         cluster.Run(1);
 
-        Assert.Equal(["3 hears that db must never run twice"], cluster.Log);
+        Assert.Equal(["3 marks db as exclusive"], cluster.Log);
     }
 }

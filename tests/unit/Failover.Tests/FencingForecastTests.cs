@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>Forecasts count on fencing only as far as it is known to work, and name what waits for it.</summary>
+/// <summary>Tests that what-if forecasts rely on fencing only if it is known to work, and list the resources that wait for it.</summary>
 public sealed class FencingForecastTests
 {
     private static readonly NodeId First = new(1);

@@ -3,7 +3,7 @@ using Membership.Quorum;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>What a failure would take away is what it does take away.</summary>
+/// <summary>Tests that a what-if forecast matches what really happens after the failure or change.</summary>
 public sealed class ForecastTests
 {
     [Theory]
@@ -32,7 +32,7 @@ public sealed class ForecastTests
     private const string Resources = "ip prefer=2,1 failback=always; web with=ip restarts=1; db prefer=3 exclusive; log after=db apart=ip; job only=1,4 failback=2s; mail";
     private static readonly string[] Names = ["ip", "web", "db", "log", "job", "mail"];
 
-    /// <summary>Files that an operator may give all nodes.</summary>
+    /// <summary>The configuration files that an operator may deploy to all nodes.</summary>
     private static readonly string[] Files =
     [
         Resources,
@@ -41,7 +41,7 @@ public sealed class ForecastTests
         "ip prefer=2,1 failback=always; web; db only=2 exclusive; job only=1,4 failback=2s; mail apart=ip",
     ];
 
-    /// <summary>In states that losses, returns, operators and changed files have made, the next of these.</summary>
+    /// <summary>Compares the forecast with the outcome of each step in a random series of node losses, rejoins, operator commands and configuration changes.</summary>
     [Fact]
     public void What_is_foretold_is_what_then_happens()
     {
@@ -79,7 +79,7 @@ public sealed class ForecastTests
                 cluster.Run(10);
 
                 var found = cluster[members[0]].Failover.State.Resources;
-                Assert.True(foretold.Select(Text).SequenceEqual(found.Select(Text)), $"seed {seed}, step {step}: {before}; then {string.Join(' ', members)}, {file} and {string.Join(' ', words.AsEnumerable())}: foretold {string.Join("; ", foretold.Select(static each => $"{Text(each)} ({each.Reason})"))}, found {string.Join("; ", found.Select(Text))}");
+                Assert.True(foretold.Select(Text).SequenceEqual(found.Select(Text)), $"seed {seed}, step {step}: {before}; then {string.Join(' ', members)}, {file} and {string.Join(' ', words.AsEnumerable())}: predicted {string.Join("; ", foretold.Select(static each => $"{Text(each)} ({each.Reason})"))}, found {string.Join("; ", found.Select(Text))}");
             }
         }
     }

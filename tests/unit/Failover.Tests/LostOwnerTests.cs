@@ -1,6 +1,6 @@
 namespace Membership.Failover.Tests;
 
-/// <summary>What the others may take over from a machine that is gone depends on what it may still do.</summary>
+/// <summary>Tests that the cluster takes over a lost node's resources only if that node can no longer run them.</summary>
 public sealed class LostOwnerTests
 {
     [Fact]
@@ -26,7 +26,7 @@ public sealed class LostOwnerTests
         var cluster = new Cluster(2, "web prefer=2", alone: 2);
         cluster.Views([1, 2]);
         cluster.Run(2);
-        cluster.Views([1]);      // node 2 has no power
+        cluster.Views([1]);      // node 2 loses power
         cluster.ConfirmDown(2);
         cluster.Run(2);
         Assert.Equal("web@1 running", cluster.Resources);
@@ -37,7 +37,7 @@ public sealed class LostOwnerTests
         cluster.Run(2);
         Assert.Equal("web@2 running", cluster.Resources);
 
-        cluster.Views([1], [2]);   // only the cable is cut
+        cluster.Views([1], [2]);   // a network partition: both nodes keep running
         cluster.Run(5);
 
         Assert.True(cluster[2].Keeps("web"));

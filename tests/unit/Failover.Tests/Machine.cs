@@ -5,7 +5,7 @@ using Membership.Totem;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>One node of a <see cref="Cluster"/>: its two cores, its queue to the ring, and a keeper that does at once what it is told.</summary>
+/// <summary>One node of a test <see cref="Cluster"/>: the replication and failover cores, a send queue to the ring, and a fake keeper that executes commands immediately.</summary>
 internal sealed class Machine : IReplicationEffects, IFailoverEffects
 {
     private Instant _lastToken;
@@ -13,10 +13,10 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
     private readonly Queue<byte[]> _queue = new();
     private readonly Queue<Action> _commands = new();
     private readonly SortedDictionary<string, (ulong Hold, bool Runs)> _kept = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, bool> _exclusive = [];   // as the keeper heard it last
+    private readonly Dictionary<string, bool> _exclusive = [];   // the exclusive flag of each resource, as last sent to the keeper
     private TableRecord? _disk;
-    private Instant _promised;      // the lease as the keeper read it last
-    private bool _isExtending;      // the node renews it
+    private Instant _promised;      // the lease expiry that the keeper last read
+    private bool _isExtending;      // true while the daemon renews the keeper's lease
 
     public Machine(Cluster cluster, int id, ResourceSpec[] resources)
     {
@@ -26,19 +26,19 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
 
     public NodeId Id { get; }
 
-    /// <summary>In its file; the next start reads it.</summary>
+    /// <summary>The resources in this node's configuration file, which the next daemon start reads.</summary>
     public ResourceSpec[] Resources { get; set; }
 
-    /// <summary>Resources that take long to stop here: until their lease ends.</summary>
+    /// <summary>The resources that ignore a stop command on this node and end only when the lease expires.</summary>
     public HashSet<string> SlowToStop { get; } = [];
 
-    /// <summary>The keeper is frozen: what it has goes on, also when the lease ends.</summary>
+    /// <summary>If true, the keeper is frozen, so its resources keep running even after the lease expires.</summary>
     public bool HasFrozenKeeper { get; set; }
 
-    /// <summary>What it gave to the ring last.</summary>
+    /// <summary>The last message that this node sent to the ring.</summary>
     public byte[] LastSaid { get; private set; } = [];
 
-    /// <summary>Its disk takes what it is given, but never says so.</summary>
+    /// <summary>If true, the disk stores each write but never acknowledges it.</summary>
     public bool HasSilentDisk { get; set; }
 
     public ulong Boot { get; private set; } = 100;
@@ -49,24 +49,24 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
 
     public NoteTable Notes { get; private set; } = null!;
 
-    /// <summary>Resources that fail here as soon as they are started.</summary>
+    /// <summary>The resources that fail on this node as soon as they are started.</summary>
     public HashSet<string> Broken { get; } = [];
 
-    /// <summary>Resources that never come to run here.</summary>
+    /// <summary>The resources that never finish starting on this node.</summary>
     public HashSet<string> Slow { get; } = [];
 
-    /// <summary>Who hears what it says.</summary>
+    /// <summary>The nodes that receive this node's messages, including itself. Empty while the node is powered off.</summary>
     public Machine[] Companions { get; set; } = [];
 
     public View? View { get; private set; }
 
-    /// <summary>Numbers of the operations that are in the tables, and on its disk.</summary>
+    /// <summary>The numbers of this node's operations that have been applied to the tables and written to its disk.</summary>
     public List<ulong> Done { get; } = [];
 
-    /// <summary>Numbers of the operations of which operators were told that they are done.</summary>
+    /// <summary>The numbers of the operations that have been acknowledged to operators.</summary>
     public List<ulong> Told { get; } = [];
 
-    /// <summary>Starts anew after a loss of power.</summary>
+    /// <summary>Starts the node as after a power loss, with no resources running.</summary>
     public void Start(bool hasKeeper = true)
     {
         _kept.Clear();
@@ -75,7 +75,7 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
         if (hasKeeper && Resources.Length > 0) Failover.OnKeeper([], this);
     }
 
-    /// <summary>The daemon is killed and started again; the keeper goes on, and has not answered the new one yet.</summary>
+    /// <summary>Kills and restarts the daemon. The keeper keeps running and has not yet reported to the new daemon.</summary>
     public void RestartDaemon()
     {
         (_promised, _isExtending) = (LeaseEnd, false);
@@ -87,7 +87,7 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
         _commands.Clear();
     }
 
-    /// <summary>The daemon is about to end, and the keeper gets so much time, from before all heard of it; null: without end. False: it does not, because others may not know.</summary>
+    /// <summary>Announces a daemon restart and extends the keeper's lease by the given time, counted from before the announcement; null means indefinitely. Returns false, without extending, if other nodes may not know of the restart.</summary>
     public bool Keep(TimeSpan? time)
     {
         var until = time is { } limit ? _cluster.Now + limit : Instant.Never;
@@ -97,7 +97,7 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
         return Failover.IsAwayKnown;
     }
 
-    /// <summary>The keeper tells the node what it has.</summary>
+    /// <summary>Makes the keeper report its resources to the daemon.</summary>
     public void KeeperAnswers()
     {
         LetGo();
@@ -105,66 +105,66 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
         Settle();
     }
 
-    /// <summary>The keeper has not answered for so long that nobody counts on it.</summary>
+    /// <summary>Reports that the keeper has timed out and counts as unresponsive.</summary>
     public void KeeperIsGone()
     {
         Failover.OnKeeperGone(this);
         Settle();
     }
 
-    /// <summary>Its state directory is lost.</summary>
+    /// <summary>Discards the node's state directory.</summary>
     public void LoseDisk() => _disk = null;
 
-    /// <summary>Until when the keeper goes on with what it has.</summary>
-    private Instant LeaseEnd => _isExtending && Replication.LeaseExpiresAt != default ? Replication.LeaseExpiresAt : _promised;   // also sooner than an earlier daemon had said
+    /// <summary>The time until which the keeper keeps its resources running.</summary>
+    private Instant LeaseEnd => _isExtending && Replication.LeaseExpiresAt != default ? Replication.LeaseExpiresAt : _promised;   // may be earlier than the expiry that a previous daemon set
 
-    /// <summary>It runs here, whether or not anybody hears of it.</summary>
+    /// <summary>Returns true if the keeper holds the resource under a valid lease, whether or not the cluster knows of it.</summary>
     public bool Keeps(string name) => _kept.ContainsKey(name) && _cluster.Now < LeaseEnd;
 
-    /// <summary>Something of it is left on this machine, whatever the lease says.</summary>
+    /// <summary>Returns true if a process of the resource is left on this node, regardless of the lease.</summary>
     public bool HasProcess(string name) => _kept.ContainsKey(name) && (HasFrozenKeeper || Companions.Length > 0);
 
     public void Note(string text) => Replication.Submit(1, System.Text.Encoding.UTF8.GetBytes(text), this);
 
-    /// <summary>Its file has another section, and is read while it runs.</summary>
+    /// <summary>Reloads the configuration with a new resources section while the daemon runs.</summary>
     public void ReadSection(string resources)
     {
         Failover.OnFileRead(SpecLine.Parse(resources), this);
         Settle();
     }
 
-    /// <summary>These run on it, and the cluster has not started them there.</summary>
+    /// <summary>Reports the resources that run on this node although the cluster has not started them here.</summary>
     public void See(params string[] names)
     {
         Failover.OnSeen(names);
         Settle();
     }
 
-    /// <summary>These probes fail on it.</summary>
+    /// <summary>Makes exactly the given probes fail on this node.</summary>
     public void FailProbes(params string[] failed)
     {
         Failover.OnProbes(failed, this);
         Settle();
     }
 
-    /// <summary>Its keeper says that something it has does not simply run.</summary>
+    /// <summary>Makes the keeper report a problem with one of its resources.</summary>
     public void Trouble(string name, Trouble trouble, string reason)
     {
         Failover.OnTroubled(new Operation.Troubled(name, _kept[name].Hold, trouble, reason));
         Settle();
     }
 
-    /// <summary>Something that runs here ends by itself, and does so again.</summary>
+    /// <summary>Makes a running resource fail, now and on every later start.</summary>
     public void Fail(string name)
     {
         Broken.Add(name);
         End(name, _kept[name].Hold, hasFailed: true, leaseEnded: false, "exit status 1");
     }
 
-    /// <summary>Its keeper says that something it has runs.</summary>
+    /// <summary>Makes the keeper report that a resource is running normally again.</summary>
     public void Recover(string name) => Run(name, _kept[name].Hold);
 
-    /// <summary>Its keeper says that what a resource lacked here is back.</summary>
+    /// <summary>Repairs a resource and makes the keeper report that its missing prerequisite is available again.</summary>
     public void Mend(string name)
     {
         Broken.Remove(name);
@@ -172,7 +172,7 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
         Settle();
     }
 
-    /// <summary>Its keeper is to end for good.</summary>
+    /// <summary>Announces that the keeper is shutting down permanently.</summary>
     public void StopKeeper()
     {
         Failover.OnKeeperLeaves(this);
@@ -187,7 +187,7 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
 
     public void Install(View view, QuorumState verdict)
     {
-        LetGo();   // it may have slept
+        LetGo();   // the lease may have expired while the node was paused
         if (!view.Transitional) View = view;
         Replication.OnView(_cluster.Now, view, verdict, _lastToken, this);
         Settle();
@@ -199,7 +199,7 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
         Settle();
     }
 
-    /// <summary>The token came back; it was handed over at <paramref name="since"/>.</summary>
+    /// <summary>Handles the return of the token that this node forwarded at <paramref name="since"/>.</summary>
     public void Token(Instant since)
     {
         _lastToken = _cluster.Now;
@@ -214,7 +214,7 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
         Settle();
     }
 
-    /// <summary>The ring takes one message, and the keeper does one thing. False: there was none of either.</summary>
+    /// <summary>Sends one queued message and executes one keeper command. Returns false if there was neither.</summary>
     public bool Step()
     {
         var hasSaid = _queue.TryDequeue(out var message);
@@ -231,7 +231,7 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
         return hasSaid || hasDone;
     }
 
-    /// <summary>The ring gives it a message that others had in time.</summary>
+    /// <summary>Delivers a message late that other nodes have already received.</summary>
     public void HearLate(Machine sender, byte[] message) => Hear(sender, message);
 
     public void SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) => _queue.Enqueue(payload.ToArray());
@@ -263,23 +263,23 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
     {
     }
 
-    public void StateDiverged(NodeId node, LogPosition position) => throw new InvalidOperationException($"node {node} has another state at {position}");
+    public void StateDiverged(NodeId node, LogPosition position) => throw new InvalidOperationException($"the state of node {node} diverged at {position}");
 
-    /// <summary>Its file has devices for all other machines.</summary>
+    /// <summary>Loads a configuration with fence devices for the other nodes.</summary>
     public void ReadDevices(PowerPlan plan)
     {
         Failover.OnPowerPlan(plan);
         Settle();
     }
 
-    /// <summary>An operator had the devices of a machine asked from here.</summary>
+    /// <summary>Reports the result of a fence device status query that an operator ran on this node.</summary>
     public void HearPower(int node, PowerAnswer answer)
     {
         Failover.OnPowerSaid(_cluster.Now, new NodeId((ushort)node), answer, $"it says {answer}");
         Settle();
     }
 
-    /// <summary>A watchdog of this machine is armed, or no longer.</summary>
+    /// <summary>Reports that this node's watchdog is armed with the given timeout, or disarmed if the timeout is 0.</summary>
     public void Guard(double seconds)
     {
         Failover.OnWatchdog(TimeSpan.FromSeconds(seconds));
@@ -298,13 +298,13 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
         _exclusive[spec.Name] = spec.Exclusive;
         if (_kept.TryGetValue(spec.Name, out var same) && same.Hold == hold)
         {
-            _cluster.Log.Add($"{Id} hears that {spec.Name} {(spec.Exclusive ? "must never" : "may")} run twice");
+            _cluster.Log.Add($"{Id} marks {spec.Name} as {(spec.Exclusive ? "exclusive" : "non-exclusive")}");
             return;
         }
 
         _cluster.Log.Add($"{Id} starts {spec.Name}");
-        if (spec.Exclusive && _cluster.Machines.Find(other => other != this && other.HasProcess(spec.Name)) is { } owner) throw new InvalidOperationException($"node {Id} starts {spec.Name}, which must never run twice, while node {owner.Id} has a process of it");
-        if (_cluster.Machines.Find(other => other != this && other.Keeps(spec.Name) && (!spec.ServesBothSides || Companions.Contains(other))) is { } holder) throw new InvalidOperationException($"node {Id} starts {spec.Name} while node {holder.Id} has it");
+        if (spec.Exclusive && _cluster.Machines.Find(other => other != this && other.HasProcess(spec.Name)) is { } owner) throw new InvalidOperationException($"node {Id} starts the exclusive resource {spec.Name} while node {owner.Id} still has a process of it");
+        if (_cluster.Machines.Find(other => other != this && other.Keeps(spec.Name) && (!spec.ServesBothSides || Companions.Contains(other))) is { } holder) throw new InvalidOperationException($"node {Id} starts {spec.Name} while node {holder.Id} holds it");
         _kept[spec.Name] = (hold, false);
         if (Broken.Contains(spec.Name)) End(spec.Name, hold, hasFailed: true, leaseEnded: false, "exit status 1");
         else if (!Slow.Contains(spec.Name)) Run(spec.Name, hold);
@@ -321,7 +321,7 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
 
     public void KeeperKnown() => _isExtending = true;
 
-    /// <summary>An operator types it here; returns its number.</summary>
+    /// <summary>Submits an operator command on this node and returns its operation number.</summary>
     public ulong Operate(Operation operation)
     {
         var number = Replication.Submit(0, Failover.Named(operation).ToBytes(), this);
@@ -333,7 +333,7 @@ internal sealed class Machine : IReplicationEffects, IFailoverEffects
     {
     }
 
-    /// <summary>The keeper's own duty: what the lease does not cover ends, whatever the node says later.</summary>
+    /// <summary>Stops all resources if the lease has expired. The keeper does this on its own, whatever the daemon reports later.</summary>
     private void LetGo()
     {
         if (_cluster.Now < LeaseEnd || HasFrozenKeeper) return;

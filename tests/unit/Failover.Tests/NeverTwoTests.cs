@@ -2,10 +2,10 @@ using Membership.Links;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>Histories in which a second machine could start what must never run twice. Each <see cref="Machine"/> throws when it does. Beside each stands its ordinary twin, in which the service has to be back by itself.</summary>
+/// <summary>Scenarios in which a second node could start an exclusive resource; each <see cref="Machine"/> throws if one does. The non-exclusive variants check that the service recovers automatically.</summary>
 public sealed class NeverTwoTests
 {
-    /// <summary>db runs on node 2, though it would rather be on 1.</summary>
+    /// <summary>Creates a cluster in which db runs on node 2 although it prefers node 1.</summary>
     private static Cluster OnTwo(string words)
     {
         var cluster = new Cluster(3, $"db prefer=1 {words}".Trim());
@@ -47,7 +47,7 @@ public sealed class NeverTwoTests
         cluster[2].RestartDaemon();
         cluster.Views([1, 3], [2]);
         cluster.Run(0.5);
-        cluster[2].KeeperAnswers();   // nobody hears it
+        cluster[2].KeeperAnswers();   // no other node receives the report
         cluster.Run(0.4);
 
         Assert.False(cluster[2].HasProcess("db"));
@@ -89,7 +89,7 @@ public sealed class NeverTwoTests
             "db blocked: it was on node 2, whose keeper does not answer, so nobody knows whether it still runs there; it starts when that keeper answers, or when that machine is switched off and an operator confirms that it is down",
             cluster.Resources);
 
-        cluster.ConfirmDown(2);   // it is a member: it is not down
+        cluster.ConfirmDown(2);   // has no effect, because node 2 is a member
         Assert.StartsWith("db blocked", cluster.Resources, StringComparison.Ordinal);
         cluster[2].HasFrozenKeeper = false;
         cluster[2].KeeperAnswers();
@@ -123,14 +123,14 @@ public sealed class NeverTwoTests
         cluster.Views([1, 2, 3]);
         BreakAtTheLastWord(cluster, static cluster => cluster[1].Replication.NextDeadline <= cluster.Now + TimeSpan.FromMilliseconds(10));
 
-        cluster[2].HasFrozenKeeper = true;   // it only seems dead
+        cluster[2].HasFrozenKeeper = true;   // node 2 only appears to be dead
         cluster.Run(5);
 
         Assert.StartsWith("db ", cluster.Resources, StringComparison.Ordinal);
         Assert.False(cluster[2].HasProcess("db"));
     }
 
-    /// <summary>The last of three words is delivered as safe at node 2 alone; the ring breaks before the others know that all have it. They get it in the transitional view.</summary>
+    /// <summary>Delivers the last of three lease-expiry confirmations as safe on node 2 only. The ring breaks before the other nodes know that all have received it, so they deliver it in the transitional view.</summary>
     private static void BreakAtTheLastWord(Cluster cluster, Func<Cluster, bool> isNext)
     {
         while (!isNext(cluster)) cluster.Run(0.01);
@@ -143,7 +143,7 @@ public sealed class NeverTwoTests
         cluster[2].Companions = [cluster[2]];
         while (cluster[2].Step())
         {
-            // What it says after that reaches nobody.
+            // Node 2's later messages reach no other node.
         }
 
         cluster.Part([1, 3]);
@@ -158,7 +158,7 @@ public sealed class NeverTwoTests
         var cluster = Cluster.Formed(3, "db prefer=2 exclusive; web with=db exclusive");
         Assert.Equal("db@2 running; web@2 running", cluster.Resources);
         cluster.Act("db", ResourceAction.Stop);
-        cluster[1].HasSilentDisk = true;   // one disk that hangs holds nothing up
+        cluster[1].HasSilentDisk = true;   // a single hung disk does not block the start
         cluster.Act("db", ResourceAction.Start);
         Assert.Equal("db@2 running; web@2 running", cluster.Resources);
 
@@ -180,9 +180,9 @@ public sealed class NeverTwoTests
     public void A_word_that_was_given_up_has_no_effect_later()
     {
         var cluster = Cluster.Formed(3, "db prefer=3 exclusive");
-        cluster.Views([1, 2]);   // node 3 is switched off
+        cluster.Views([1, 2]);   // node 3 is powered off
         cluster.Run(2);
-        cluster.Part([1], [2]);  // the view of node 1 ends in the moment in which the operator speaks there
+        cluster.Part([1], [2]);  // node 1's view ends just as the operator submits the command there
         var word = cluster[1].Operate(new Operation.ConfirmDown(new NodeId(3)));
         cluster.Install();
         cluster.Run(30);
@@ -206,12 +206,12 @@ public sealed class NeverTwoTests
         cluster.Install();
         cluster.Run(60);
 
-        cluster[3].Start();      // mended and switched on
+        cluster[3].Start();      // repaired and powered on
         cluster.Views([1], [2, 3]);
         cluster.Run(5);
         Assert.True(cluster[3].HasProcess("db"));
 
-        cluster[3].HasFrozenKeeper = true;   // now it only seems dead, and nobody has said anything about that
+        cluster[3].HasFrozenKeeper = true;   // now node 3 only appears to be dead, and no operator has confirmed this absence
         cluster.Views([1, 2], [3]);
         cluster.Run(5);
         Assert.StartsWith("db blocked: it was on node 3", cluster.Resources, StringComparison.Ordinal);
@@ -220,7 +220,7 @@ public sealed class NeverTwoTests
         cluster.Views([1, 2]);
         cluster.ConfirmDown(3);
         cluster.Run(2);
-        Assert.Equal("db@1 running", cluster.Resources);   // a word about this absence counts
+        Assert.Equal("db@1 running", cluster.Resources);   // a confirmation for the current absence is accepted
     }
 
     [Theory]
@@ -232,19 +232,19 @@ public sealed class NeverTwoTests
         cluster.Views([1, 2]);
         cluster.Run(2);
         Assert.Equal("db@1 running", cluster.Resources);
-        cluster.Views([2]);      // node 1 has no power
+        cluster.Views([2]);      // node 1 loses power
         cluster.Run(2);
         if (isAsked) cluster.ConfirmDown(1);
         cluster.Run(2);
 
-        cluster[1].Start();      // node 2 is switched off, then node 1 on
+        cluster[1].Start();      // node 2 is powered off, then node 1 is powered on
         cluster.Views([1]);
         cluster.Run(2);
         cluster.ConfirmDown(2);
         cluster.Run(2);
         Assert.Equal("db@1 running", cluster.Resources);
 
-        cluster[2].Start();      // node 2 is switched on, and its cable is not plugged in yet
+        cluster[2].Start();      // node 2 is powered on with its network still disconnected
         cluster.Views([1], [2]);
         cluster.Run(10);
 
@@ -267,7 +267,7 @@ public sealed class NeverTwoTests
         cluster.Run(5);
         Read(cluster, "web", 1, 2);
         Assert.Contains("db stopped: the configuration does not have it any more; it was on node 3, which is gone", cluster.Resources, StringComparison.Ordinal);
-        foreach (var id in new[] { 1, 2 }) cluster[id].Start();   // also on disk
+        foreach (var id in new[] { 1, 2 }) cluster[id].Start();   // the wait must also survive a restart from disk
         cluster.Views([1, 2]);
         cluster.Run(2);
 
@@ -335,7 +335,7 @@ public sealed class NeverTwoTests
             machine.RestartDaemon();
         }
 
-        cluster.Rings = 0;   // another history begins
+        cluster.Rings = 0;   // ring sequences start over
         cluster.Views([1, 2, 3]);
         foreach (var machine in cluster.Machines) machine.KeeperAnswers();
         cluster.Run(2);
@@ -390,7 +390,7 @@ public sealed class NeverTwoTests
         cluster.Run(2);
         cluster.Views([1], [2]);
         cluster.Run(0.9);
-        cluster[1].RestartDaemon();   // its keeper goes on for a lease, and does not answer yet
+        cluster[1].RestartDaemon();   // its keeper keeps db for one lease and has not reported yet
         cluster.Views([1, 2]);
         cluster.Run(0.3);
         Assert.Equal("db blocked: a node that is gone may still hold it for a moment", cluster.Resources);
@@ -409,7 +409,7 @@ public sealed class NeverTwoTests
         cluster.Run(0.9);
         cluster[1].RestartDaemon();
         var rules = cluster.Rules;
-        cluster.Rules = state => rules(state) with { IsProtocolUpgradePending = true };   // quorum is not done yet
+        cluster.Rules = state => rules(state) with { IsProtocolUpgradePending = true };   // quorum has not finished the change yet
         cluster.Views([1, 2]);
 
         cluster.Rules = state => rules(state) with { QuorateAlone = [], Flags = [] };
@@ -510,7 +510,7 @@ public sealed class NeverTwoTests
         cluster.Views([2]);
         cluster.Operate(new Operation.ConfirmAbsence(word.Node, word.Since, false));
         cluster.Run(2);
-        Assert.False(cluster[2].Failover.State.IsClear);   // node 1 was back
+        Assert.False(cluster[2].Failover.State.IsClear);   // the old confirmation is stale, because node 1 rejoined meanwhile
     }
 
     private static void Read(Cluster cluster, string section, params int[] nodes)
@@ -530,14 +530,14 @@ public sealed class NeverTwoTests
         var cluster = new Cluster(2, "db exclusive", alone: 2);
         cluster.Views([2]);
         cluster.Run(2);
-        cluster.ConfirmDown(1);   // it has no power
+        cluster.ConfirmDown(1);   // node 1 is powered off
         cluster.Run(2);
         Assert.Equal("db@2 running", cluster.Resources);
 
         cluster[2].HasFrozenKeeper = true;
         cluster[2].RestartDaemon();
         cluster[2].KeeperIsGone();
-        for (var times = 0; times < 5; times++) cluster.Views([1], [2]);   // node 1 is switched on behind the cut, and its table has the later era
+        for (var times = 0; times < 5; times++) cluster.Views([1], [2]);   // node 1 is powered on in its own partition, and its table reaches the later era
         cluster.Views([1], []);
         cluster.Views([1, 2]);
         cluster.Run(5);

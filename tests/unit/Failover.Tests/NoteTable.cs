@@ -4,13 +4,13 @@ using Membership.Replication;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>The smallest replicated table: what was said, in its order.</summary>
+/// <summary>A minimal replicated table for tests: a list of text notes in the order in which they were applied.</summary>
 internal sealed class NoteTable : ISmallTable
 {
     private string[] _notes = [];
     private uint _rules;
 
-    /// <summary>The notes in one line.</summary>
+    /// <summary>All notes, joined by spaces.</summary>
     public string Text => string.Join(' ', _notes);
 
     public bool IsUnused => _notes.Length == 0;
@@ -19,7 +19,7 @@ internal sealed class NoteTable : ISmallTable
 
     public void SetProtocolVersion(uint protocolVersion) => _rules = protocolVersion;
 
-    /// <summary>What was written for other rules shows it.</summary>
+    /// <summary>Appends an asterisk to an operation that was encoded for another protocol version, so that tests can see the rewrite.</summary>
     public byte[] Rewrite(ReadOnlySpan<byte> operation, uint encodedVersion) => encodedVersion == _rules ? operation.ToArray() : [.. operation, (byte)'*'];
 
     public void Apply(LogPosition position, NodeId sender, ReadOnlySpan<byte> operation) => _notes = [.. _notes, System.Text.Encoding.UTF8.GetString(operation)];

@@ -1,6 +1,6 @@
 namespace Membership.Failover.Tests;
 
-/// <summary>Where resources run: one rule a test.</summary>
+/// <summary>Tests resource placement, with one placement rule per test.</summary>
 public sealed class PlacementTests
 {
     [Fact]

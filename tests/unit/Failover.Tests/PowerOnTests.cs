@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>Restoring the power of a node that was fenced.</summary>
+/// <summary>Tests powering a node on again after it was fenced.</summary>
 public sealed class PowerOnTests
 {
     [Fact]

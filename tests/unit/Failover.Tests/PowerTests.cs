@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>Machines that are switched off so that what must never run twice can start elsewhere. Each <see cref="Machine"/> throws when something exclusive starts while another one has a process of it.</summary>
+/// <summary>Tests fencing, which powers a node off so that its exclusive resources can start elsewhere. Each <see cref="Machine"/> throws if it starts an exclusive resource while another node still has a process of it.</summary>
 public sealed class PowerTests
 {
     internal const string Exclusive = "db exclusive prefer=1";
@@ -17,7 +17,7 @@ public sealed class PowerTests
         return cluster;
     }
 
-    /// <summary>The machine has no power, and the others go on.</summary>
+    /// <summary>Cuts a node's power and forms a view of the remaining nodes.</summary>
     private static void LosePower(Cluster cluster, int node)
     {
         cluster.Devices.Off.Add(node);
@@ -40,7 +40,7 @@ public sealed class PowerTests
     {
         var cluster = WithDevices(2, "db exclusive prefer=2", alone: 2);
         var rules = cluster.Rules;
-        cluster.Rules = state => rules(state) with { Flags = [] };   // the others have left mode two-node
+        cluster.Rules = state => rules(state) with { Flags = [] };   // the cluster has left two-node mode
         cluster.JudgeAll();
         LosePower(cluster, 2);
         cluster.Run(20);
@@ -145,7 +145,7 @@ public sealed class PowerTests
         cluster.Run(24);
         Assert.Contains("its watchdog", cluster.Resources, StringComparison.Ordinal);
 
-        cluster[1].Start();   // it was reset
+        cluster[1].Start();   // the watchdog has reset node 1
         cluster.Run(2);
 
         Assert.Equal("db@2 running", cluster.Resources);
@@ -185,7 +185,7 @@ public sealed class PowerTests
     public void Both_of_a_cut_pair_never_have_their_turn_at_the_same_time(int owner, int other, double turn)
     {
         var cluster = WithDevices(2, $"db exclusive prefer={owner}", alone: 2);
-        cluster.Devices.Dead.Add(other);   // the owner cannot act
+        cluster.Devices.Dead.Add(other);   // the owner cannot fence its peer
         cluster.Views([1], [2]);
         cluster.Run(turn - 1);
         Assert.Empty(cluster.Devices.Switched);
@@ -198,7 +198,7 @@ public sealed class PowerTests
     public void A_view_that_begins_anew_behind_the_cut_does_not_move_the_turns()
     {
         var cluster = WithDevices(2, Exclusive, alone: 2);
-        cluster.Devices.Dead.Add(2);   // the owner cannot act
+        cluster.Devices.Dead.Add(2);   // the owner cannot fence its peer
         cluster.Views([1], [2]);
         cluster.Run(8);
         cluster.Judge(2, isQuorate: false);
@@ -230,7 +230,7 @@ public sealed class PowerTests
         for (var i = 0; i < 5; i++)
         {
             cluster.Judge(1, isQuorate: false);
-            cluster.Judge(1, isQuorate: true);   // its table is the newer one, and does not know
+            cluster.Judge(1, isQuorate: true);   // node 1's table becomes the newer one, but lacks the start on node 2
         }
 
         cluster.Views([1, 2]);
@@ -293,7 +293,7 @@ public sealed class PowerTests
     public void Who_comes_back_while_it_is_switched_off_gets_nothing_until_that_has_ended()
     {
         var cluster = WithDevices(3, $"{Exclusive}; own only=1");
-        cluster.Devices.Silent.UnionWith([2, 3]);   // nobody knows what becomes of the order
+        cluster.Devices.Silent.UnionWith([2, 3]);   // the outcome of the fencing command stays unknown
         cluster.Views([2, 3]);
         cluster.Run(1.5);
         cluster.Views([1, 2, 3]);
@@ -312,7 +312,7 @@ public sealed class PowerTests
         cluster.Views([1], [2]);
         cluster.Run(5);
         cluster.Judge(2, isQuorate: false);
-        cluster.Judge(2, isQuorate: true);   // its table is the newer one
+        cluster.Judge(2, isQuorate: true);   // node 2's table becomes the newer one
         cluster.Views([1, 2]);
         cluster.Run(1);
         Assert.Contains("node 2 is about to be switched off", cluster.Resources, StringComparison.Ordinal);
@@ -345,7 +345,7 @@ public sealed class PowerTests
         cluster[1].Guard(10);
         cluster.Run(1);
         cluster.Log.Clear();
-        cluster[1].Failover.OnWatchdog(TimeSpan.Zero);   // the others have not heard it
+        cluster[1].Failover.OnWatchdog(TimeSpan.Zero);   // the other nodes do not know yet that the watchdog is disarmed
         cluster[2].Operate(new Operation.Act("db", ResourceAction.Start, default));
         cluster[2].Step();
         Assert.Empty(cluster.Log);
@@ -421,7 +421,7 @@ public sealed class PowerTests
         cluster[1].Guard(10);
         cluster.Run(1);
         cluster[1].RestartDaemon();
-        cluster.Views([1, 2, 3]);   // its keeper has not answered yet
+        cluster.Views([1, 2, 3]);   // node 1's keeper has not reported yet
         cluster.Run(0.2);
         cluster.Views([2, 3]);
         cluster.Run(28);
@@ -454,7 +454,7 @@ public sealed class PowerTests
         Assert.Equal(["2 switches 1 off"], cluster.Devices.Switched);
 
         cluster[1].Start();
-        cluster.Views([1, 2, 3]);   // it is back, and its device takes effect only now
+        cluster.Views([1, 2, 3]);   // node 1 rejoins, and only then does its fence device cut the power
         cluster.Run(1);
         cluster.Devices.Off.Add(1);
         cluster.Views([2, 3]);
@@ -468,7 +468,7 @@ public sealed class PowerTests
     {
         var cluster = WithDevices(2, Exclusive, alone: 2);
         cluster.Views([1], [2]);
-        cluster[2].RestartDaemon();   // behind the cut: it may not shoot
+        cluster[2].RestartDaemon();   // restarted during the partition, so node 2 may not fence
         cluster.Devices.Install();
         cluster[2].KeeperAnswers();
         cluster.Views([1], [2]);

@@ -3,14 +3,14 @@ using static Membership.Failover.Tests.PowerTests;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>Whose word about the power of a machine counts, and for how long: that of its devices, of its operator, and of a file that is read anew.</summary>
+/// <summary>Tests which source decides a node's power state, and for how long: its fence devices, an operator or a reloaded configuration.</summary>
 public sealed class PowerWordTests
 {
     [Fact]
     public void A_device_that_said_off_of_a_member_is_not_believed_when_that_is_cut_off()
     {
         var cluster = WithDevices(2, Exclusive, alone: 2);
-        cluster.Devices.Off.Add(1);   // it is the device of another machine
+        cluster.Devices.Off.Add(1);   // misconfigured: the device controls a different host
         cluster.Run(60);
         var means = cluster[2].Failover.State.Machines.Single(static machine => machine.Node.Value == 1).Means.Single().Value;
         Assert.False(means.Answers);
@@ -44,7 +44,7 @@ public sealed class PowerWordTests
     {
         var cluster = WithDevices(3, Exclusive);
         cluster.Devices.Off.Add(1);
-        cluster[2].HearPower(1, PowerAnswer.Off);   // it is still in the view
+        cluster[2].HearPower(1, PowerAnswer.Off);   // node 1 is still in the view
         cluster.Run(2);
         cluster.Views([2, 3]);
         cluster.Run(30);
@@ -75,7 +75,7 @@ public sealed class PowerWordTests
         var cluster = WithDevices(3, Exclusive);
         cluster.Views([2, 3]);
         cluster.Run(2);
-        Assert.Empty(cluster.Devices.Off);   // it has power again
+        Assert.Empty(cluster.Devices.Off);   // node 1 has been powered on again
         cluster.Operate(new Operation.SwitchPower(new NodeId(1), false));
         Assert.False(cluster[2].Failover.State.Machines.Single(static machine => machine.Node.Value == 1).IsStarting);
 

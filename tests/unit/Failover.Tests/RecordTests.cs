@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>What outlives a stop of all nodes.</summary>
+/// <summary>Tests which resource state survives a restart of the whole cluster.</summary>
 public sealed class RecordTests
 {
     [Fact]
@@ -57,13 +57,13 @@ public sealed class RecordTests
         cluster.Views([1, 2, 3]);
         cluster.Run(2);
         cluster[1].Broken.Clear();
-        cluster.Standby(3);   // the last word: the record of machine 3 is of the same place as the table of the others
+        cluster.Standby(3);   // the last operation, so node 3's disk record has the same log position as the others' tables
 
         cluster[3].Start();
         cluster.Views([1, 2, 3]);
         cluster.Run(2);
 
-        Assert.Equal("web@2 running", cluster.Resources);   // it failed on machine 1
+        Assert.Equal("web@2 running", cluster.Resources);   // the failure on node 1 is still known
     }
 
     [Fact]
@@ -85,7 +85,7 @@ public sealed class RecordTests
     {
         var cluster = Cluster.Formed(3, "db prefer=3 exclusive; web prefer=3");
 
-        cluster.Views([], [3]);   // the others lose power, and it lives on alone
+        cluster.Views([], [3]);   // nodes 1 and 2 lose power, and node 3 keeps running alone
         foreach (var id in new[] { 1, 2 }) cluster[id].Start();
         cluster.Views([1, 2], [3]);
         cluster.Run(2);
@@ -107,7 +107,7 @@ public sealed class RecordTests
         Assert.Equal(done, cluster[1].Told.Count);
     }
 
-    /// <summary>Whoever has the word on disk may be cut off in the next moment, while the others are started anew.</summary>
+    /// <summary>A single node that has persisted the command could be partitioned in the next moment, while the other nodes restart.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -146,7 +146,7 @@ public sealed class RecordTests
     {
         var cluster = Cluster.Formed(2, "web");
         var rings = cluster.Rings;
-        cluster.Rings += 2000;   // who restarts skips all sequences that may have been in use
+        cluster.Rings += 2000;   // a restarted node skips all ring sequences that may have been used
         cluster.Views([1]);
         cluster.Judge(1, isQuorate: true, grant: 1, leastEra: cluster.Rings);
         cluster.Act("web", ResourceAction.Stop);
@@ -163,7 +163,7 @@ public sealed class RecordTests
         Assert.Equal("web@2 running", cluster.Resources);
     }
 
-    /// <summary>Ordered while the view lasts, or while it breaks up.</summary>
+    /// <summary>Submits a stop command that is ordered either in the regular view or in the transitional view, and returns its operation number.</summary>
     private static ulong Stop(Cluster cluster, bool breaksUp)
     {
         var number = cluster[1].Operate(new Operation.Act("web", ResourceAction.Stop, default));

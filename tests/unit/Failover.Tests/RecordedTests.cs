@@ -2,7 +2,7 @@ using Membership.Tests;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>Until newer rules are in force, every byte about resources is the one that commit a2ae137 writes and reads. Its bytes are in Recorded.txt.</summary>
+/// <summary>Checks that, under protocol version 0, all resource messages and disk records are byte for byte those of commit a2ae137. The expected bytes are in Recorded.txt.</summary>
 public sealed class RecordedTests
 {
     [Fact]

@@ -1,6 +1,6 @@
 namespace Membership.Failover.Tests;
 
-/// <summary>A replicated table over changing views, and when nobody outside a view holds anything.</summary>
+/// <summary>Tests a replicated table across view changes, and the wait until the leases of all nodes outside a view have expired.</summary>
 public sealed class ReplicationTests
 {
     private static readonly double ClearAfter = Cluster.Lease.TotalSeconds * 6 / 5;
@@ -133,7 +133,7 @@ public sealed class ReplicationTests
         cluster.Views([2, 3]);
         cluster.Run(0.5);
 
-        // Node 3 may hold things until a lease from now: only node 2 had a token as late as that.
+        // Node 3's lease may last for one more lease duration. Of the new members, only node 2 has handled a token that recently.
         cluster.Views([1, 2]);
         cluster.Run(ClearAfter - 0.01);
         Assert.False(cluster[1].Replication.EarlierLeasesExpired);
@@ -239,7 +239,7 @@ public sealed class ReplicationTests
         Assert.All(cluster.Machines, machine => Assert.Equal(default, machine.Replication.Position));
     }
 
-    /// <summary>At rest, with something in a table.</summary>
+    /// <summary>Creates a cluster at rest whose table is not empty.</summary>
     private static Cluster Used(int nodes)
     {
         var cluster = Cluster.Formed(nodes);

@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>Retries of a resource that failed on every node, over hours of virtual time, and the timers behind them.</summary>
+/// <summary>Tests the retry backoff of a resource that has failed on every node, over hours of virtual time, and the timers behind it.</summary>
 public sealed class RetryTests
 {
     private static readonly int[] GrowingPauses = [2, 4, 8, 16, 32, 60, 60];
@@ -137,7 +137,7 @@ public sealed class RetryTests
         cluster[owner].Fail(name);
     }
 
-    /// <summary>Seconds between the next retries; each is awaited for two minutes at most.</summary>
+    /// <summary>Returns the delays in seconds between the next retries. Waits at most two minutes for each retry.</summary>
     private static List<int> Pauses(Cluster cluster, string name, int rounds)
     {
         List<int> pauses = [];

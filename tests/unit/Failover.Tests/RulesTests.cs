@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>Tables while the number of the rules rises, and beside nodes that do not know them.</summary>
+/// <summary>Tests replicated tables during a protocol version upgrade, and with members that do not support the active version.</summary>
 public sealed class RulesTests
 {
     [Fact]
@@ -48,7 +48,7 @@ public sealed class RulesTests
         cluster.Rules = static state => state with { ProtocolVersion = 1, IsSynchronizing = true };
         cluster.Part([1, 2, 3]);
         cluster.Install();
-        cluster[3].Companions = [];   // an older version passes over what it hears, and says nothing
+        cluster[3].Companions = [];   // an older version ignores these messages and sends none
         cluster[1].Note("a");
         cluster.Settle();
         Assert.Equal([new NodeId(3)], cluster[1].Replication.AwaitedMembers);

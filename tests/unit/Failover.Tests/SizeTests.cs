@@ -5,7 +5,7 @@ using Xunit.Abstractions;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>As many resources as a large cluster has.</summary>
+/// <summary>Tests placement with the number of resources of a large cluster.</summary>
 public sealed class SizeTests(ITestOutputHelper output)
 {
     [Fact]
@@ -27,12 +27,12 @@ public sealed class SizeTests(ITestOutputHelper output)
 
         var start = Stopwatch.GetTimestamp();
         table.BeginView(new LogPosition(1, 0), members, [], isClear: true);
-        output.WriteLine($"a view: {Stopwatch.GetElapsedTime(start).TotalMilliseconds:F1} ms");
+        output.WriteLine($"view change: {Stopwatch.GetElapsedTime(start).TotalMilliseconds:F1} ms");
 
         Assert.All(table.Entries, entry => Assert.NotNull(table.Placements[entry.Spec.Name].Target));
         Assert.All(table.Entries, entry => Assert.Equal(entry.Spec.With is null ? Phase.Starting : Phase.Idle, entry.Phase));
         start = Stopwatch.GetTimestamp();
         table.Apply(new NodeId(1), new Operation.Standby(new NodeId(99), true));
-        output.WriteLine($"an operation: {Stopwatch.GetElapsedTime(start).TotalMilliseconds:F1} ms");
+        output.WriteLine($"one operation: {Stopwatch.GetElapsedTime(start).TotalMilliseconds:F1} ms");
     }
 }

@@ -3,7 +3,7 @@ using Membership.Links;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>Resources as one line: <c>db prefer=2,1 exclusive; web with=db failback=10s</c>.</summary>
+/// <summary>Parses a one-line notation for resources, such as <c>db prefer=2,1 exclusive; web with=db failback=10s</c>.</summary>
 internal static class SpecLine
 {
     public static ResourceSpec[] Parse(string line) => [.. line.Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(ParseOne)];
@@ -29,10 +29,10 @@ internal static class SpecLine
             "restarts" => spec with { Restarts = Number(value) },
             "probes" => spec with { Probes = value.Split(',') },
             "type" => spec with { Type = value },
-            "exclusive" => spec with { Exclusive = true, FencesOnStopFailure = true },   // as in a file that says no more
+            "exclusive" => spec with { Exclusive = true, FencesOnStopFailure = true },   // the default for an exclusive resource in a configuration file
             "fence" => spec with { FencesOnStopFailure = true },
             "both" => spec with { ServesBothSides = true },
-            _ => throw new ArgumentException($"no such word: {word}"),
+            _ => throw new ArgumentException($"unknown resource option: {word}"),
         };
     }
 

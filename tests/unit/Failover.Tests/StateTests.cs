@@ -4,7 +4,7 @@ using Membership.Replication;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>What goes over the wire: the state of the table and the operations that change it.</summary>
+/// <summary>Tests the wire format of the resource table and of the operations that change it.</summary>
 public sealed class StateTests
 {
     private static readonly Operation[] Operations =
@@ -72,7 +72,7 @@ public sealed class StateTests
         var random = new Random(1);
         for (var i = 0; i < 10_000; i++)
         {
-            var bytes = new byte[random.Next(3, 40)];   // two bytes can be an operation
+            var bytes = new byte[random.Next(3, 40)];   // at least three bytes, because two random bytes can be a valid operation
             random.NextBytes(bytes);
             table.Apply(new LogPosition(1, 1000), new NodeId(2), bytes);
         }
@@ -123,7 +123,7 @@ public sealed class StateTests
         }
     }
 
-    /// <summary>Of a cluster in which each kind of thing has happened that a state can hold.</summary>
+    /// <summary>Returns the serialized table of a cluster that has exercised every kind of state that a table can hold.</summary>
     private static byte[] RichState()
     {
         var cluster = Cluster.Formed(5, "ip prefer=2,1 failback=10s; web with=ip restarts=1; db only=4,5 exclusive; log after=db apart=ip,web; old; held");

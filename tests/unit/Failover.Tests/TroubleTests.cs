@@ -1,6 +1,6 @@
 namespace Membership.Failover.Tests;
 
-/// <summary>What a keeper has and what does not simply run, and what failed everywhere.</summary>
+/// <summary>Tests resources for which a keeper reports a problem, and resources that have failed on every node.</summary>
 public sealed class TroubleTests
 {
     [Theory]
@@ -23,7 +23,7 @@ public sealed class TroubleTests
         cluster[1].Recover("db");
         cluster.Run(0.1);
         Assert.Equal("db@1 running", cluster.Resources);
-        Assert.Empty(cluster.Log);   // no decision has changed
+        Assert.Empty(cluster.Log);   // no resource was started or stopped
     }
 
     [Fact]

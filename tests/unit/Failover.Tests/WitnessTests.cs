@@ -1,6 +1,6 @@
 namespace Membership.Failover.Tests;
 
-/// <summary>Two machines of which the witness lets one go on alone.</summary>
+/// <summary>Tests the lease wait in a two-node cluster in which the witness lets one node continue alone.</summary>
 public sealed class WitnessTests
 {
     private const string Waits = "web blocked: a node that is gone may still hold it for a moment";
@@ -27,7 +27,7 @@ public sealed class WitnessTests
 
         cluster.Views([2]);
         cluster.Run(10);
-        cluster.Judge(2, isQuorate: true, grant: 7);   // the lost machine was alone quorate with 6, and may have been so until now
+        cluster.Judge(2, isQuorate: true, grant: 7);   // the lost node was quorate alone with grant 6, possibly until now
         cluster.Run(1.05);
         Assert.Equal(Waits, cluster.Resources);
         cluster.Run(0.05);

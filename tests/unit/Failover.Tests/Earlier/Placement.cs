@@ -2,25 +2,25 @@ using Membership.Links;
 
 namespace Membership.Failover.Tests.Earlier;
 
-/// <summary>Where a resource should be, and why.</summary>
-/// <param name="Target">Null: nowhere.</param>
-/// <param name="Reason">One sentence.</param>
-/// <param name="Obstacles">Of each member where it cannot be: why not.</param>
+/// <summary>The node on which a resource should run, and the reason.</summary>
+/// <param name="Target">The chosen node, or null if the resource should run nowhere.</param>
+/// <param name="Reason">The reason for the choice, as one sentence.</param>
+/// <param name="Obstacles">For each member that cannot run the resource, the reason.</param>
 internal sealed record Placement(NodeId? Target, string Reason, IReadOnlyList<KeyValuePair<NodeId, string>> Obstacles)
 {
-    /// <summary>It has no target because it failed too often wherever it may run.</summary>
+    /// <summary>True if the resource has no target because it has failed too often on every node that it may run on.</summary>
     public bool HasFailed { get; init; }
 }
 
-/// <summary>Where all resources should be: one pure function of the table, the same on every node.</summary>
-/// <remarks>Resources tied by <c>with</c> are placed as one: where one of them cannot run none does, unless there is no such node at all.</remarks>
+/// <summary>Computes the placement of all resources. It is a pure function of the table, so every node gets the same result.</summary>
+/// <remarks>Resources colocated by <c>with</c> are placed as a group. A node that cannot run one of them gets none, unless no node can run the whole group.</remarks>
 internal sealed class PlacementRule(ResourceTable table)
 {
     private readonly Dictionary<string, Placement> _placed = [];
     private readonly SortedDictionary<NodeId, int> _load = [];
     private readonly bool _isAnyKeeperThere = table.Members.Values.Any(member => member.Keeper == KeeperState.There);
 
-    /// <summary>By name.</summary>
+    /// <summary>Returns the placement of each resource, keyed by resource name.</summary>
     public static IReadOnlyDictionary<string, Placement> Decide(ResourceTable table)
     {
         var rule = new PlacementRule(table);
@@ -87,7 +87,7 @@ internal sealed class PlacementRule(ResourceTable table)
     private Placement Follow(ResourceEntry entry)
     {
         if (Unwanted(entry) is { } unwanted) return unwanted;
-        var with = entry.Spec.With!;   // it was found by it
+        var with = entry.Spec.With!;   // not null: the entry joined the group through this setting
         if (_placed[with].Target is not { } target) return new Placement(null, $"it runs with {with}, which runs nowhere", []);
         var obstacles = Obstacles([entry]);
         foreach (var (node, obstacle) in obstacles)
@@ -98,7 +98,7 @@ internal sealed class PlacementRule(ResourceTable table)
         return new Placement(target, $"it runs with {with}", obstacles);
     }
 
-    /// <summary>Of nodes that could all run it those on which more of its probes fail than on the best.</summary>
+    /// <summary>Returns an obstacle for each eligible node on which more of the group's probes fail than on the best node.</summary>
     private List<KeyValuePair<NodeId, string>> WorseConnected(List<ResourceEntry> group, List<NodeId> nodes)
     {
         var failed = nodes.ToDictionary(static node => node, node => group.Sum(entry => table.FailedProbes(entry, node)));

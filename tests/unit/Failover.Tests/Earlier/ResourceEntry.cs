@@ -3,47 +3,47 @@ using Membership.Quorum;
 
 namespace Membership.Failover.Tests.Earlier;
 
-/// <summary>One resource in the table. Mutable: it belongs to one <see cref="ResourceTable"/>.</summary>
+/// <summary>The mutable state of one resource. Each entry belongs to one <see cref="ResourceTable"/>.</summary>
 internal sealed class ResourceEntry(ResourceSpec spec)
 {
-    /// <summary>As the section in force describes it.</summary>
+    /// <summary>The resource's definition in the active resources section.</summary>
     public ResourceSpec Spec { get; set; } = spec;
 
-    /// <summary>The section in force does not have it any more: it is stopped and forgotten.</summary>
+    /// <summary>True if the active resources section no longer contains the resource, so that it is stopped and then dropped.</summary>
     public bool IsRemoved { get; set; }
 
     public Phase Phase { get; private set; }
 
-    /// <summary>Who has it; null while idle.</summary>
+    /// <summary>The node that holds the resource, or null while the resource is idle.</summary>
     public NodeId? Owner { get; private set; }
 
-    /// <summary>Number of the last start; never used twice.</summary>
+    /// <summary>The number of the resource's last start. Start numbers are never reused.</summary>
     public ulong Hold { get; private set; }
 
-    /// <summary>Type and settings of the last start.</summary>
+    /// <summary>The type and settings with which the resource was last started.</summary>
     public string StartedAs { get; private set; } = "";
 
-    /// <summary>Its last owner gave it back in this view: it may start before the view is clear.</summary>
+    /// <summary>True if the last owner released the resource in this view, so that it may start before all earlier leases have expired.</summary>
     public bool IsFree { get; set; }
 
-    /// <summary>The node that went away with it, for whose return or confirmed end an exclusive resource waits.</summary>
+    /// <summary>The node that was lost while it held this exclusive resource. The resource waits until that node rejoins or is confirmed down.</summary>
     public NodeId? LostWith { get; set; }
 
-    /// <summary>An operator stopped it.</summary>
+    /// <summary>True if an operator has stopped the resource.</summary>
     public bool IsStopped { get; set; }
 
-    /// <summary>An operator wants nothing done to it.</summary>
+    /// <summary>True if an operator has put the resource on hold, so that the cluster neither starts, stops nor moves it.</summary>
     public bool IsHeld { get; set; }
 
-    /// <summary>An operator moved it there; forgotten when that node goes away.</summary>
+    /// <summary>The node to which an operator has moved the resource. Cleared when that node leaves the view.</summary>
     public NodeId? MovedTo { get; set; }
 
-    /// <summary>A preferred node has been there for long enough.</summary>
+    /// <summary>True once a preferred node has been available for the failback delay.</summary>
     public bool IsFailbackDue { get; set; }
 
     public SortedDictionary<NodeId, ResourceFailure> Failures { get; } = [];
 
-    /// <summary>Why its owner was chosen, a sentence.</summary>
+    /// <summary>A sentence that explains why the owner was chosen.</summary>
     public string Why { get; private set; } = "";
 
     public string StartText => $"{Spec.Type} {Spec.Settings}";
@@ -60,7 +60,7 @@ internal sealed class ResourceEntry(ResourceSpec spec)
 
     public void LetGo() => (Phase, Owner) = (Phase.Idle, null);
 
-    /// <summary>A member has it, as its keeper says.</summary>
+    /// <summary>Records that a member's keeper reports holding the resource.</summary>
     public void Found(NodeId owner, ulong hold, bool runs)
     {
         if (hold != Hold) (StartedAs, Why) = (StartText, $"it was on node {owner} when the view began");
@@ -92,7 +92,7 @@ internal sealed class ResourceEntry(ResourceSpec spec)
         }
     }
 
-    /// <summary>The part that has to outlive a stop of all nodes. Of what must never run twice also the node that may be running it.</summary>
+    /// <summary>Writes the state that must survive a restart of all nodes. For an exclusive resource, this includes the node that may be running it.</summary>
     public void WriteDurable(StateWriter writer)
     {
         SpecText.Write(writer, Spec);

@@ -4,16 +4,16 @@ using Membership.Replication;
 
 namespace Membership.Failover.Tests.Earlier;
 
-/// <summary>All resources as every member of the primary view knows them, and the transitions that follow from where each should be.</summary>
-/// <remarks>Invariant FAILOVER-1: a resource has at most one owner, and gets a new one only after the old one gave it back in this view, or when nobody outside the view holds anything.</remarks>
+/// <summary>A frozen copy of an earlier release's resource table: the resource state that all members of the primary view share, and the starts and stops that follow from placement.</summary>
+/// <remarks>Invariant FAILOVER-1: a resource has at most one owner. It gets a new owner only after the old one has released it in this view, or once all leases outside the view have expired.</remarks>
 internal sealed class ResourceTable
 {
     private readonly List<ResourceEntry> _entries = [];
     private readonly SortedSet<NodeId> _standby = [];
     private readonly SortedSet<NodeId> _confirmedDown = [];
     private readonly Dictionary<string, List<ResourceEntry>> _apart = [];
-    private readonly Dictionary<ulong, IReadOnlyList<ResourceSpec>> _sections = [];   // of this node's file, by digest
-    private Dictionary<NodeId, IReadOnlyList<string>> _failedProbes = [];   // as they count
+    private readonly Dictionary<ulong, IReadOnlyList<ResourceSpec>> _sections = [];   // the resources sections of this node's file, by digest
+    private Dictionary<NodeId, IReadOnlyList<string>> _failedProbes = [];   // the probe failures that placement currently uses
     private ulong _starts;
     private LogPosition _place;
 
@@ -21,51 +21,51 @@ internal sealed class ResourceTable
 
     public IReadOnlySet<NodeId> Standby => _standby;
 
-    /// <summary>Absent nodes of which an operator vouches that they run nothing.</summary>
+    /// <summary>The absent nodes that an operator has confirmed to be running no resources.</summary>
     public IReadOnlySet<NodeId> ConfirmedDown => _confirmedDown;
 
-    /// <summary>Of the view; empty while there is none.</summary>
+    /// <summary>The members of the primary view; empty while there is none.</summary>
     public SortedDictionary<NodeId, MemberFacts> Members { get; } = [];
 
-    /// <summary>How often members said something new of their probes in this view.</summary>
+    /// <summary>The number of probe result changes that members have reported in this view.</summary>
     public uint ProbeNews { get; private set; }
 
-    /// <summary>It does not count yet.</summary>
+    /// <summary>True if members have reported probe results that placement does not use yet.</summary>
     public bool HasProbeNews { get; private set; }
 
-    /// <summary>Nobody outside the view holds anything.</summary>
+    /// <summary>True once all earlier leases have expired, so that no node outside the view holds a resource.</summary>
     public bool IsClear { get; private set; }
 
-    /// <summary>Whoever is outside the view and holds something is quorate by itself.</summary>
+    /// <summary>True if any node outside the view that still holds a resource is quorate on its own.</summary>
     private bool IsParted { get; set; }
 
-    /// <summary>Another side of a cut may have it as well.</summary>
+    /// <summary>Returns true if another partition may be running the resource too.</summary>
     public bool MayRunOutside(ResourceEntry entry) => entry.Spec.ServesBothSides && IsParted && !IsClear;
 
-    /// <summary>Of the section in force; 0: there is none yet.</summary>
+    /// <summary>The digest of the active resources section, or 0 if there is none yet.</summary>
     public ulong Digest { get; private set; }
 
-    /// <summary>Where each resource should be, as decided last.</summary>
+    /// <summary>The most recent placement of each resource.</summary>
     public IReadOnlyDictionary<string, Placement> Placements { get; private set; } = new Dictionary<string, Placement>();
 
     public bool IsUnused => _entries.Count == 0 && _standby.Count == 0;
 
     public ResourceEntry? Find(string name) => _entries.Find(entry => entry.Spec.Name == name);
 
-    /// <summary>What must not be on the node of a resource, whichever of the two says so.</summary>
+    /// <summary>Returns the resources that must not share a node with this one, whichever of the two declares the constraint.</summary>
     public IReadOnlyList<ResourceEntry> ApartFrom(ResourceEntry entry) => _apart.TryGetValue(entry.Spec.Name, out var others) ? others : [];
 
-    /// <summary>How many probes of a resource fail on a node, as it counts.</summary>
+    /// <summary>Returns how many of a resource's probes fail on a node, according to the results that placement uses.</summary>
     public int FailedProbes(ResourceEntry entry, NodeId node) => _failedProbes.TryGetValue(node, out var failed) ? entry.Spec.Probes.Count(failed.Contains) : 0;
 
-    /// <summary>A section that this node's file has, or had: it takes effect where all members say that theirs is the same.</summary>
+    /// <summary>Registers a resources section that this node's file has or had. The section takes effect when all members report the same digest.</summary>
     public void Know(ulong digest, IReadOnlyList<ResourceSpec> section) => _sections[digest] = section;
 
-    /// <summary>A primary view begins.</summary>
-    /// <param name="place">Where.</param>
-    /// <param name="members">What is known of each.</param>
-    /// <param name="held">What the members' keepers have.</param>
-    /// <param name="isClear">Nobody outside the view holds anything.</param>
+    /// <summary>Starts a primary view.</summary>
+    /// <param name="place">The log position at which the view starts.</param>
+    /// <param name="members">The reported state of each member.</param>
+    /// <param name="held">The resources that the members' keepers hold.</param>
+    /// <param name="isClear">True if all leases outside the view have expired.</param>
     public void BeginView(LogPosition place, SortedDictionary<NodeId, MemberFacts> members, IReadOnlyList<HeldResource> held, bool isClear)
     {
         (_place, _starts, IsClear, IsParted) = (place, 0, isClear, false);
@@ -79,21 +79,21 @@ internal sealed class ResourceTable
         Advance();
     }
 
-    /// <summary>From here on nobody outside the view holds anything.</summary>
+    /// <summary>Records that all leases outside the view have expired.</summary>
     public void Cleared()
     {
         IsClear = true;
         Advance();
     }
 
-    /// <summary>From here on whoever holds something outside the view is quorate by itself.</summary>
+    /// <summary>Records that any node outside the view that still holds a resource is quorate on its own.</summary>
     public void Parted()
     {
         IsParted = true;
         Advance();
     }
 
-    /// <summary>Changes the table as <paramref name="operation"/> says; then what follows.</summary>
+    /// <summary>Applies <paramref name="operation"/> to the table, and then the starts and stops that follow from it.</summary>
     public void Apply(NodeId sender, Operation operation)
     {
         switch (operation)
@@ -123,7 +123,7 @@ internal sealed class ResourceTable
                 _confirmedDown.Add(down.Node);
                 RunsNothing(down.Node);
                 break;
-            default: break;   // about something that has changed since it was said
+            default: break;   // the operation is stale: its subject has changed since it was submitted
         }
 
         Advance();
@@ -131,13 +131,13 @@ internal sealed class ResourceTable
 
     public void Write(StateWriter writer) => Write(writer, _entries, entry => entry.Write(writer));
 
-    /// <summary>Replaces all by what was written; keeps what it has where that makes no sense.</summary>
+    /// <summary>Replaces the table with serialized state. If the data is malformed, the table stays unchanged.</summary>
     public void Read(ref StateReader reader) => Read(ref reader, ResourceEntry.Read);
 
-    /// <summary>What operators said, the section in force, and where things were that must never run twice: all that has to outlive a stop of all nodes.</summary>
+    /// <summary>Writes the state that must survive a restart of all nodes: operator commands, the active resources section and the owners of exclusive resources.</summary>
     public void WriteDurable(StateWriter writer) => Write(writer, [.. _entries.Where(entry => !entry.IsRemoved)], entry => entry.WriteDurable(writer));
 
-    /// <summary>As <see cref="Read(ref StateReader)"/>, of what was written by <see cref="WriteDurable"/>.</summary>
+    /// <summary>Reads the state written by <see cref="WriteDurable"/>, in the same way as <see cref="Read(ref StateReader)"/>.</summary>
     public void ReadDurable(ref StateReader reader) => Read(ref reader, ResourceEntry.ReadDurable);
 
     private delegate ResourceEntry ReadEntry(ref StateReader reader);
@@ -169,7 +169,7 @@ internal sealed class ResourceTable
 
     private void WeighProbes() => (_failedProbes, HasProbeNews) = (Members.ToDictionary(static member => member.Key, static member => member.Value.FailedProbes), false);
 
-    /// <summary>What went away with a node need not wait for it any more.</summary>
+    /// <summary>Records that a node runs nothing, so that the resources lost with it no longer wait for it.</summary>
     private void RunsNothing(NodeId lost)
     {
         foreach (var entry in _entries)
@@ -178,14 +178,14 @@ internal sealed class ResourceTable
         }
     }
 
-    /// <summary>What all members of the view have in their files takes effect. Until then the section in force goes on, whatever the files say.</summary>
+    /// <summary>Activates the resources section if all members have the same one in their files. Until then, the active section stays in use.</summary>
     private void TakeSection()
     {
         var digest = Members.Values.First().Digest;
         if (digest == Digest || Members.Values.Any(member => member.Digest != digest)) return;
         Digest = digest;
         List<ResourceEntry> next = [];
-        foreach (var spec in _sections[digest])   // this node said so itself
+        foreach (var spec in _sections[digest])   // the section is known, because this node reported the digest too
         {
             var entry = Find(spec.Name) ?? new ResourceEntry(spec);
             (entry.Spec, entry.IsRemoved) = (spec, false);
@@ -204,7 +204,7 @@ internal sealed class ResourceTable
         NoteApart();
     }
 
-    /// <summary>A keeper that answers has ended whatever a lease no longer covers.</summary>
+    /// <summary>Returns true if the node's keeper responds. Such a keeper has stopped every resource that its lease no longer covers.</summary>
     private bool IsAnswering(NodeId node) => Members.TryGetValue(node, out var facts) && facts.Keeper == KeeperState.There;
 
     private void NoteApart()
@@ -227,7 +227,7 @@ internal sealed class ResourceTable
         }
     }
 
-    /// <summary>Brings one resource in line with who is here and with what the keepers have: what was let go once counts as not held.</summary>
+    /// <summary>Reconciles one resource with the current members and their keepers' reports. A resource that was once released counts as not held.</summary>
     private void Correct(ResourceEntry entry, IReadOnlyList<HeldResource> held)
     {
         entry.IsFree = false;
@@ -251,13 +251,13 @@ internal sealed class ResourceTable
             return;
         }
 
-        // Of two that say so the one with the later start has it; the other one's lease is over, and its keeper is about to say so.
+        // If two keepers report the resource, the one with the later start owns it. The other's lease has expired, and its keeper is about to report that.
         var last = here.Find(resource => resource.Node == entry.Owner && resource.StartNumber == entry.Hold) ?? here.MaxBy(resource => resource.StartNumber)!;
         if (entry.Spec.ServesBothSides && Dearest(entry, held) is { } dearest) last = here.Find(resource => resource.Node == dearest) ?? last;
         entry.Found(last.Node, last.StartNumber, last.Runs);
     }
 
-    /// <summary>Who goes on where both sides of a cut served: the node that what it runs with prefers, else the one that had that first. The same for all that run together.</summary>
+    /// <summary>Chooses the owner after both partitions ran a resource: the node that the root of its colocation group prefers, or else the node that started the root first. The whole group gets the same node.</summary>
     private NodeId? Dearest(ResourceEntry entry, IReadOnlyList<HeldResource> held)
     {
         var first = entry.Spec;
@@ -290,11 +290,11 @@ internal sealed class ResourceTable
             case ResourceAction.Release: entry.IsHeld = false; break;
             case ResourceAction.Clear when act.Node == default: entry.Failures.Clear(); break;
             case ResourceAction.Clear: entry.Failures.Remove(act.Node); break;
-            default: break;   // of a newer version
+            default: break;   // an action from a newer version
         }
     }
 
-    /// <summary>Takes every step that is possible now. A step can make another one possible: it ends because each resource goes through at most one start or stop.</summary>
+    /// <summary>Performs every start and stop that is possible now. One step can enable another; the pass terminates because each resource starts or stops at most once.</summary>
     private void Advance()
     {
         if (_entries.RemoveAll(entry => entry is { IsRemoved: true, Phase: Phase.Idle }) > 0) NoteApart();
@@ -307,16 +307,16 @@ internal sealed class ResourceTable
         }
     }
 
-    /// <summary>It is not where it should be, not what it should be, or the resource it runs with goes.</summary>
+    /// <summary>Returns true if the resource is on the wrong node, was started with outdated settings, or is colocated with a resource that is leaving the node.</summary>
     private bool MustStop(ResourceEntry entry) =>
         Placements[entry.Spec.Name].Target != entry.Owner
         || entry.StartedAs != entry.StartText
         || (entry.Spec.With is { } name && Find(name) is { } with && !with.IsHeld && (with.Owner != entry.Owner || with.Phase == Phase.Stopping || MustStop(with)));
 
-    /// <summary>Something that runs with it has to stop first.</summary>
+    /// <summary>Returns true if a resource colocated with this one must stop first.</summary>
     private bool HasFollowers(ResourceEntry entry) => _entries.Exists(other => other.Spec.With == entry.Spec.Name && other.Phase != Phase.Idle && !other.IsHeld);
 
-    /// <summary>What a resource that could start on a node waits for; null: nothing.</summary>
+    /// <summary>Returns the reason why a resource cannot start on its target node yet, or null if it can start.</summary>
     public string? Waits(ResourceEntry entry, NodeId target)
     {
         if (entry.LostWith is { } lost)
