@@ -1,6 +1,5 @@
 // Prints the cluster members and the quorum state at startup and on every change, across daemon restarts.
 using Membership.Client;
-
 using var stop = new UntilStopped();
 await using var client = MembershipClient.Create(new MembershipClientOptions
 {

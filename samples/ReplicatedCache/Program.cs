@@ -1,7 +1,6 @@
 // A dictionary replicated to every group member. Changes are totally ordered messages, and a joining member receives a snapshot.
 using System.Text.Json;
 using Membership.Client;
-
 using var stop = new UntilStopped();
 await using var client = MembershipClient.Create();
 await using var group = await client.JoinAsync(args.Length > 0 ? args[0] : "cache", cancellationToken: stop.Token);

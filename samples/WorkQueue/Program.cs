@@ -2,7 +2,6 @@
 using System.Security.Cryptography;
 using System.Text;
 using Membership.Client;
-
 using var stop = new UntilStopped();
 await using var client = MembershipClient.Create();
 await using var group = await client.JoinAsync(args.Length > 0 ? args[0] : "work", cancellationToken: stop.Token);

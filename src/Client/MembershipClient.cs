@@ -333,7 +333,7 @@ public sealed class MembershipClient : IAsyncDisposable
         {
             return await reader.ReadAsync(cancellationToken).ConfigureAwait(false);
         }
-        catch (MembershipException refused) when (refused.Word is DaemonErrorCodes.PositionGone or DaemonErrorCodes.PositionAhead or DaemonErrorCodes.WatchCut)
+        catch (MembershipException refused) when (refused.ErrorCode is DaemonErrorCodes.PositionGone or DaemonErrorCodes.PositionAhead or DaemonErrorCodes.WatchCut)
         {
             throw SubscriptionCutException.From(refused, position());
         }

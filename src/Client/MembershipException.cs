@@ -60,7 +60,7 @@ public class MembershipException : Exception
     {
         Reason = reason;
         if (innerException is not MembershipException cause) return;
-        Word = cause.Word;
+        ErrorCode = cause.ErrorCode;
         Metadata = cause.Metadata;
         Detail = cause.Detail;
     }
@@ -72,7 +72,10 @@ public class MembershipException : Exception
     /// The daemon's error code (the <c>reason</c> of <c>google.rpc.ErrorInfo</c>), for example <c>QUORUM_CHANGE_REFUSED</c>. Null if the
     /// daemon sent none or the failure occurred in the client. The error codes are listed in docs/sdk.md.
     /// </summary>
-    public string? Word { get; internal init; }
+    public string? ErrorCode { get; internal init; }
+
+    /// <summary>The earlier name of <see cref="ErrorCode"/>. Both always have the same value.</summary>
+    public string? Word => ErrorCode;
 
     /// <summary>The details that the daemon sent with the error code, or an empty dictionary. Keys are lower_snake_case, for example <c>role_needed</c>.</summary>
     public IReadOnlyDictionary<string, string> Metadata { get; internal init; } = ReadOnlyDictionary<string, string>.Empty;
@@ -81,7 +84,7 @@ public class MembershipException : Exception
     internal string Detail { get => field ?? Message; init; }
 
     /// <summary>Whether a retry may succeed without any intervention. Retrying a send can deliver the message twice.</summary>
-    public bool IsTransient => DaemonErrorCodes.IsTransient(Word) ?? Reason is MembershipReason.Unavailable or MembershipReason.TimedOut or MembershipReason.NotPossibleNow;
+    public bool IsTransient => DaemonErrorCodes.IsTransient(ErrorCode) ?? Reason is MembershipReason.Unavailable or MembershipReason.TimedOut or MembershipReason.NotPossibleNow;
 
     internal static MembershipException From(RpcException failure, string operation)
     {
@@ -90,7 +93,7 @@ public class MembershipException : Exception
         return new MembershipException(DaemonErrorCodes.ToReason(errorInfo?.Reason) ?? MapStatusCode(failure.StatusCode), $"{operation}: {detail}", failure)
         {
             Detail = detail,
-            Word = errorInfo?.Reason,
+            ErrorCode = errorInfo?.Reason,
             Metadata = errorInfo?.Metadata ?? ReadOnlyDictionary<string, string>.Empty,
         };
     }
@@ -138,7 +141,7 @@ public sealed class SubscriptionCutException : MembershipException
     internal static SubscriptionCutException From(MembershipException refused, ulong lastPosition)
     {
         bool hasOldest = ulong.TryParse(refused.Metadata.GetValueOrDefault(DaemonErrorCodes.OldestPosition), NumberStyles.None, CultureInfo.InvariantCulture, out ulong oldest);
-        ulong resume = refused.Word is DaemonErrorCodes.WatchCut ? lastPosition : hasOldest ? oldest : 0;
+        ulong resume = refused.ErrorCode is DaemonErrorCodes.WatchCut ? lastPosition : hasOldest ? oldest : 0;
         return new SubscriptionCutException(resume, lastPosition, refused.Message, refused);
     }
 

@@ -119,7 +119,7 @@ internal sealed class AdminApi(
             var ended = await Task.WhenAny(done, host.Completion).WaitAsync(VoteChangeTimeout, time, cancellationToken);
             if (ended != done) throw ApiErrors.Stopped("this node left the cluster before the change was decided. Check the current state on another node.");
             if (await done is { } refused)
-                throw RichError.Of(StatusCode.FailedPrecondition, "QUORUM_CHANGE_REFUSED", $"{protoQuorum.WithNames(refused)}. Nothing was changed.").ToException();
+                throw RichError.Of(StatusCode.FailedPrecondition, "QUORUM_CHANGE_REFUSED", $"{protoQuorum.Format(refused)}. Nothing was changed.").ToException();
         }
         catch (TimeoutException)
         {

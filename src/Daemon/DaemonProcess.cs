@@ -4,7 +4,6 @@ using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Membership.Daemon.Access;
 using Membership.Daemon.Configuration;
-using Membership.Daemon.Fencing;
 using Membership.Daemon.Groups;
 using Membership.Daemon.History;
 using Membership.Daemon.Locks;
@@ -16,17 +15,15 @@ using Membership.Daemon.Resources.Consumers;
 using Membership.Daemon.Ring;
 using Membership.Daemon.State;
 using Membership.Daemon.Streams;
-using Membership.Daemon.Streams.FastPath;
 using Membership.Daemon.Telemetry;
 using Membership.Daemon.Views;
-using Membership.Daemon.Web;
-using Membership.Daemon.WhatIf;
 using Membership.Daemon.Witness.Client;
 using Membership.Failover;
 using Membership.Grpc.Server;
 using Membership.Grpc.Server.Services;
 using Membership.KeeperContract;
 using Membership.Links;
+using Membership.Linux;
 using Membership.Node;
 using Membership.Replication;
 using Microsoft.AspNetCore.Routing;
@@ -61,10 +58,10 @@ internal sealed class DaemonProcess
     private readonly LockEventRouter _locks = new();
     private readonly RingRecords _records;
     private readonly ProblemRegistry _problems;
-    private readonly SlowClientLog _disconnects;
     private readonly RingEventLogger _ringLog;
     private readonly ServiceManager _serviceManager;
-    private readonly HistoryAbility _history;
+    private readonly HistoryFile _historyFile;
+    private readonly HistoryRecorder _history;
     private readonly DecisionLog _decisions = new();   // used only on the ring thread
     private readonly DaemonCounters _counters = new(TimeProvider.System);
     private readonly ConfigurationSignals _configurationFeed = new();
@@ -82,9 +79,9 @@ internal sealed class DaemonProcess
             new DeliveryLog(), views, new QuorumHistory(views), new PendingChanges(), new GroupEventRouter(self.Id, _groupLog),
             new ReceiptTable(configuration.Ring.MessageBytesMax), new NodeStateTracker(self.Id));
         _problems = new ProblemRegistry(self.Id, TimeProvider.System);
-        _disconnects = new SlowClientLog(_logger, TimeProvider.System);
         _ringLog = new RingEventLogger(_logger, self.Name, _current, TimeProvider.System);
-        _history = new HistoryAbility(self.Id, _current, new HistoryFile(commandLine.StateDirectory, _counters.RecordDiskError), TimeProvider.System);
+        _historyFile = new HistoryFile(commandLine.StateDirectory, _counters.RecordDiskError);
+        _history = new HistoryRecorder(self.Id, _current, _historyFile, TimeProvider.System);
         _serviceManager = ServiceManager.FromEnvironment((state, why) => Log.NotifyFailed(_logger, state, why, Environment.GetEnvironmentVariable("NOTIFY_SOCKET") ?? ""));
     }
 
@@ -123,7 +120,7 @@ internal sealed class DaemonProcess
         using var state = OpenState();
         _current.Value = ConfigurationFollower.ResolveStartupConfiguration(_configuration, state.QuorumRecord, out var parseError);
         if (parseError.Length > 0) Log.ConfigurationNotUnderstood(_logger, _self.Name, parseError);
-        var access = ClientAccess.Open(_configuration, _self, _socket, _logger, _counters, TimeProvider.System);
+        var access = ClientAccess.Open(_configuration, _self, _socket, _logger, _counters, TimeProvider.System, _history.RecordCommand);
 
         Span<byte> random = stackalloc byte[20];
         RandomNumberGenerator.Fill(random);
@@ -140,10 +137,29 @@ internal sealed class DaemonProcess
         var observer = new RingObserver(_self.Id, incarnation.Short, _records, OnRingEvent, feed, resources, _locks, _configurationFeed, _problems);
         await using var host = StartRing(keys, incarnation, seed, state, observer);
         var witness = WitnessSetup.Create(_current.Value, _self, incarnation, feed, host, _logger);
-        await using var telemetry = await StartTelemetryAsync(host, identity, observer.Metrics);
-        Volatile.Write(ref _telemetry, telemetry);
         var node = new DaemonContext(host, identity, _records.QuorumStates, new ProtoQuorum(_current, new ProtoViews(_current), witness.GetState), _counters, _commandLine.StateDirectory, _logger);
-        var code = await ServeAsync(node, observer.Metrics, keys, access, telemetry, witness, resources);
+        var code = await ServeAsync(new DaemonParts
+        {
+            Node = node,
+            CommandLine = _commandLine,
+            StartupConfiguration = _configuration,
+            Keys = keys,
+            Records = _records,
+            RingMetrics = observer.Metrics,
+            GroupLog = _groupLog,
+            Locks = _locks,
+            Resources = resources,
+            KeeperDirectory = KeeperDirectory,
+            Problems = _problems,
+            ConfigurationSignals = _configurationFeed,
+            History = _history,
+            HistoryFile = _historyFile,
+            Decisions = _decisions,
+            Access = access,
+            Witness = witness,
+            ServiceManager = _serviceManager,
+            RequestStop = reason => _stop.TrySetResult(reason),
+        });
         if (host.Completion.IsCompletedSuccessfully) state.ReleaseUnusedSequences(host.HighestSequence);
         _ringLog.Complete();
         await logging;
@@ -151,11 +167,16 @@ internal sealed class DaemonProcess
     }
 
     // Serves clients until a stop signal arrives or the ring thread ends, then shuts down.
-    private async Task<int> ServeAsync(DaemonContext node, RingMetrics metrics, IReadOnlyList<ClusterKey> keys, ClientAccess access, DaemonTelemetry telemetry, WitnessFollower witness, ResourceFeed resources)
+    private async Task<int> ServeAsync(DaemonParts parts)
     {
+        var (node, access) = (parts.Node, parts.Access);
         using var leaving = new CancellationTokenSource();
         await using var fastPath = access.OpenFastPathListener(node.Host.Clients, MaxRequestBytes);
-        var modules = CreateModules(node, metrics, keys, access, telemetry, witness, resources, fastPath, leaving.Token);
+        var built = new DaemonModules(parts, fastPath, leaving.Token);
+        await using var telemetry = await DaemonTelemetry.StartAsync(node.Identity, built.TelemetrySource, node.Host.Clock, _commandLine.Page ?? _configuration.Api.Page, _loggers, built.WebPage);
+        Volatile.Write(ref _telemetry, telemetry);
+        IReadOnlyList<IDaemonModule> modules = [.. built.All, telemetry];
+        _configurationFeed.NotifyChanged();   // triggers the initial check of the committed configuration
         await using var server = await StartServerAsync(access, services =>
         {
             foreach (var module in modules) module.MapServices(services);
@@ -186,77 +207,11 @@ internal sealed class DaemonProcess
         return exit?.Code ?? ExitCode.Ok;
     }
 
-    /// <summary>Creates all modules of the daemon, in the order in which they release what they hold at shutdown.</summary>
-    private IReadOnlyList<IDaemonModule> CreateModules(
-        DaemonContext node, RingMetrics metrics, IReadOnlyList<ClusterKey> keys, ClientAccess access, DaemonTelemetry telemetry, WitnessFollower witness, ResourceFeed resources, FastPathListener? fastPath, CancellationToken leaving)
-    {
-        var (host, incarnation) = (node.Host, node.Identity.Incarnation.Short);
-        var protoViews = new ProtoViews(_current);
-        var reload = new ConfigurationReload(host, _configuration, _self.Name, keys, _current, reloaded =>
-        {
-            if (reloaded.Installed is { } exchanged) ReportKeysReloaded(reloaded.InUse, exchanged);
-            access.Reload(reloaded.File);
-        });
-        var follower = new ConfigurationFollower(host, _configuration, _self, _current, reload, _configurationFeed, committed =>
-        {
-            witness.Follow(committed);
-            _history.RecordActiveConfiguration(committed);
-        }, _logger);
-        _configurationFeed.NotifyChanged();   // triggers the initial check of the committed configuration
-        var problems = CreateProblemMonitor(node, metrics, reload, resources);
-        telemetry.Source.ProblemProvider = async cancel => (await problems.GetStatusAsync(cancel)).Problems;
-        var membership = new MembershipApi(
-            host, _records.Deliveries, _records.Views, _records.QuorumStates, _records.Receipts, problems.GetStatusAsync, new StatusResponseBuilder(node.Identity, protoViews, node.QuorumFormatter), protoViews, _configuration.Ring.MessageBytesMax, incarnation, _disconnects, leaving);
-        var groupBytesMax = Math.Min(_configuration.Ring.MessageBytesMax, ClusterConfiguration.GroupOptions(_self.Id).MessageBytesMax);
-        var groups = new GroupApi(new GroupServices(_self.Id, incarnation, host, _records.Groups, _groupLog, _records.Receipts, groupBytesMax, TimeProvider.System, _disconnects) { FastPath = fastPath }, leaving);
-        _counters.Clients = () => Sum(membership.Clients, groups.Clients);
-        _counters.CertificateTimeToExpiry = () => access.CertificateTimeRemaining;
-        _counters.WitnessGranted = () => witness.GetState()?.Granted;
-        var operations = new ResourceOperations(host, resources, TimeProvider.System);
-        var whatIf = new WhatIfApi(node, resources);
-        _history.Resources = resources.States;
-        _history.GetDecisionLog = cancel => host.QueryAsync(ring => DecisionFile.Create(_self.Id, _decisions.Steps, _decisions.IsCut, ring.Now, TimeProvider.System.GetUtcNow()), cancel);
-        access.Control.MutationCompleted = _history.RecordCommand;
-        if (_configuration.Api.PageShows != PageShows.Nothing)
-        {
-            var json = new PageSerializer(_configuration.Api.PageShows == PageShows.Reasons);
-            telemetry.SetFallbackHandler(new WebPageHandler(new PageSnapshotSource(node, membership.BuildStatusAsync, resources, json, () => _problems.ChangeCount), whatIf, _history, json, _current, leaving).TryHandleAsync);
-        }
-
-        return
-        [
-            new LockModule(node, _locks, new SessionNames(() => reload.Keys), fastPath),
-            new ResourceAbility(node, _configuration, resources, operations, CreateKeeperSession(host, incarnation, resources)),
-            new FencingAbility(node, resources, operations),
-            membership,
-            new QuorumApi(host, _records.QuorumStates, node.QuorumFormatter, incarnation),
-            groups,
-            problems,
-            whatIf,
-            new ReconfigurationModule(new ReloadLoop(_configurationFeed, reload, _logger), follower),
-            new AdminApi(host, _current, _records, node.QuorumFormatter, reload, () => _stop.TrySetResult("an operator's request"), access.Control.Describe, TimeProvider.System),
-            new FaultApi(host, _current, _commandLine.AllowFaultInjection),
-            new ServiceManagerNotifier(_serviceManager, node, _records.Views),
-            _history, telemetry, access, witness, _disconnects,
-        ];
-    }
-
-    private ProblemMonitor CreateProblemMonitor(DaemonContext node, RingMetrics metrics, ConfigurationReload reload, ResourceFeed resources)
-    {
-        var status = new RingSnapshotSource<RingSnapshot>(cancel => node.Host.QueryAsync(ring => RingSnapshot.Capture(ring, _records.States, metrics, _current.Value), cancel), TimeProvider.System);
-        var hidden = new HiddenProblemsFile(_commandLine.StateDirectory, _counters.RecordDiskError);
-        _problems.RestoreHidden(hidden.Read());
-        var hostInspector = new HostInspector(_configuration.File, _commandLine.StateDirectory, TimeProvider.System);
-        var factCollector = new ProblemFactsCollector(_self, _current, status, _records.QuorumStates, resources, () => ProcessSample.Capture(_counters, _configuration.KeyFile, _commandLine.StateDirectory), hostInspector, node.QuorumFormatter, _problems, reload, _commandLine.AllowFaultInjection);
-        return new ProblemMonitor(node.Host, _problems, factCollector.CollectAsync, TimeProvider.System, hidden, factCollector.GetLocalStateHash);
-    }
-
     private StateDirectory OpenState()
     {
         try
         {
-            var state = StateDirectory.Open(_commandLine.StateDirectory, _commandLine.AcceptNewIdentity);
-            state.WriteFailed = _counters.RecordDiskError;
+            var state = StateDirectory.Open(_commandLine.StateDirectory, _commandLine.AcceptNewIdentity, onWriteFailed: _counters.RecordDiskError);
             if (state.Warning is { } warning) Log.StateWarning(_logger, _commandLine.StateDirectory, warning);
             return state;
         }
@@ -275,13 +230,6 @@ internal sealed class DaemonProcess
     private KeeperDirectoryLock? AcquireKeeperDirectory() => !_configuration.NeedsKeeper
         ? null
         : KeeperDirectoryLock.Acquire(KeeperDirectory, lease => new ConsumerHost(_self, KeeperDirectory, lease, () => ReplicationOptions.LeaseDurationFor(_current.Value.Timing.LinkDown), _logger, TimeProvider.System));
-
-    private KeeperSession? CreateKeeperSession(RingHost host, ulong incarnation, ResourceFeed resources)
-    {
-        if (!_configuration.NeedsKeeper) return null;
-        var launcher = _serviceManager.IsPresent ? null : new KeeperLauncher(KeeperDirectory, _self.Name, _logger);
-        return new KeeperSession(KeeperDirectory, _self.Name, _self.Id, ProtoViews.FormatIncarnationId(incarnation), host, resources, () => _current.Value.Find(_self.Id)?.Watchdog, launcher, _logger, TimeProvider.System);
-    }
 
     private RingHost StartRing(IReadOnlyList<ClusterKey> keys, IncarnationId incarnation, int seed, StateDirectory state, RingObserver observer)
     {
@@ -313,14 +261,6 @@ internal sealed class DaemonProcess
         Volatile.Read(ref _telemetry)?.Add(ringEvent);
     }
 
-    private Task<DaemonTelemetry> StartTelemetryAsync(RingHost host, DaemonIdentity identity, RingMetrics metrics)
-    {
-        var exportedGroups = _configuration.Telemetry.Groups;
-        var ring = new RingSnapshotSource<RingSample>(cancel => host.QueryAsync(view => RingSample.Capture(view, _records.States, _current.Value, metrics, exportedGroups), cancel), TimeProvider.System);
-        var source = new TelemetrySource(identity, ring, () => ProcessSample.Capture(_counters, _configuration.KeyFile, _commandLine.StateDirectory));
-        return DaemonTelemetry.StartAsync(identity, source, host.Clock, _commandLine.Page ?? _configuration.Api.Page, _loggers);
-    }
-
     private async Task<GrpcServer> StartServerAsync(ClientAccess access, Action<IEndpointRouteBuilder> map)
     {
         var settings = access.CreateServerSettings(new GrpcServerOptions { MaxReceiveBytes = MaxRequestBytes }, _counters.Calls, _loggers);
@@ -333,15 +273,6 @@ internal sealed class DaemonProcess
             throw new StartException(ExitCode.InputOutput, $"cannot listen for clients at {_socket}{(_configuration.Api.Tcp is { } tcp ? $" and {tcp}" : "")}: {error.Message} Choose another socket with --socket PATH, or correct api.tcp.");
         }
     }
-
-    private void ReportKeysReloaded(IReadOnlyList<ClusterKey> inUse, IReadOnlyList<ClusterKey> exchanged)
-    {
-        _counters.SetKeys(inUse);
-        Log.KeysReloaded(_logger, exchanged.Count, _configuration.KeyFile, exchanged.Single(k => k.Active).Id);
-    }
-
-    private static ClientStreamStats Sum(ClientStreamStats left, ClientStreamStats right) =>
-        new(left.Connected + right.Connected, left.QueuedBytes + right.QueuedBytes, left.Closed + right.Closed, left.DisconnectedAsSlow + right.DisconnectedAsSlow, left.SinceSlowDisconnect);   // both APIs report disconnections to the same tracker
 
     /// <summary>Leaves the ring unless the ring thread has already ended. Returns the thread's exit status, or null if the thread hangs.</summary>
     /// <param name="signal">The reason for the shutdown, or null if the ring thread ended by itself.</param>

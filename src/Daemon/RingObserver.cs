@@ -82,7 +82,7 @@ internal sealed class RingObserver(
 
     public void ReloadRequested() => configuration?.RequestReload();
 
-    public void QuorumChangeDone(ulong tag, string? error) => records.Changes.Complete(tag, error);
+    public void QuorumChangeDone(ulong tag, NodeText? error) => records.Changes.Complete(tag, error);
 
     public void GroupChanged(GroupChange change)
     {

@@ -1,3 +1,5 @@
+using Membership.Quorum;
+
 namespace Membership.Dlm;
 
 /// <summary>Searches the wait-for graph for a <see cref="DeadlockCycle"/> through one work unit, the target. Results are cached across the searches of one lock operation.</summary>
@@ -77,7 +79,7 @@ internal sealed class DeadlockDetector
     }
 
     /// <summary>Returns true if the entry is the first lock of its work unit and not granted, so the work unit holds nothing. A request resent after a view change may already have further locks; protocol version 0 ignores those.</summary>
-    private bool HoldsNothing(LockEntry cause) => cause is { Held: null, FirstRequestOfWorkUnit: 0 } && (ProtocolVersion == 0 || cause.Owner.AdditionalLocksOf(cause.WorkUnit) is null);
+    private bool HoldsNothing(LockEntry cause) => cause is { Held: null, FirstRequestOfWorkUnit: 0 } && (ProtocolVersion < ProtocolFeatures.WorkUnitDeadlocks || cause.Owner.AdditionalLocksOf(cause.WorkUnit) is null);
 
     /// <summary>Returns the waiting entries of an entry's work unit, oldest first.</summary>
     private static IEnumerable<LockEntry> WaitsOf(LockEntry entry) => entry.Owner.LocksOf(entry.WorkUnit).Where(static one => one.Wanted is not null);

@@ -9,14 +9,14 @@ public sealed partial class LockNode
 {
     void IReplicatedTable.SetProtocolVersion(uint protocolVersion)
     {
-        if (_table.ProtocolVersion == 0 && protocolVersion >= QuorumOptions.ThirdRules) QueueDeadlockChecks();
+        if (_table.ProtocolVersion < ProtocolFeatures.WorkUnitDeadlocks && protocolVersion >= ProtocolFeatures.DeadlockRecheck) QueueDeadlockChecks();
         _table.ProtocolVersion = protocolVersion;
     }
 
     byte[] IReplicatedTable.Rewrite(ReadOnlySpan<byte> operation, uint encodedVersion) => LockOperation.Read(operation) switch
     {
         LockOperation.Release release => (release with { IsReplay = true }).ToBytes(),   // another session may have held the lock since, in a view that this table has not seen
-        LockOperation.Close close when encodedVersion == 0 && _table.ProtocolVersion > 0 => (close with { IsLost = true }).ToBytes(),   // protocol version 0 does not record whether the close was clean
+        LockOperation.Close close when encodedVersion < ProtocolFeatures.LockValueInDoubt && _table.ProtocolVersion >= ProtocolFeatures.LockValueInDoubt => (close with { IsLost = true }).ToBytes(),   // protocol version 0 does not record whether the close was clean
         _ => operation.ToArray(),
     };
 
@@ -35,8 +35,8 @@ public sealed partial class LockNode
         {
             var reader = new StateReader(member.Local.Span);
             ReadSessions(ref reader, member, reader.Flag() ? interrupted : sessions);
-            if (member.ProtocolVersion > 0) ReadSessions(ref reader, member, sessions);
-            if ((member.ProtocolVersion >= QuorumOptions.ThirdRules && reader.Flag()) || member.HasDivergentState) outOfStep.Add(member.Node);
+            if (member.ProtocolVersion >= ProtocolFeatures.LockSessionState) ReadSessions(ref reader, member, sessions);
+            if ((member.ProtocolVersion >= ProtocolFeatures.StaleLockTable && reader.Flag()) || member.HasDivergentState) outOfStep.Add(member.Node);
             Invariant.Holds(reader.IsComplete, "DLM-2", $"{member.Local.Length} bytes of node {member.Node}, protocol version {member.ProtocolVersion}");   // the bytes come from WriteLocal on another member
         }
 
@@ -92,7 +92,7 @@ public sealed partial class LockNode
 
     void IReplicatedTable.WriteLocal(StateWriter writer)
     {
-        if (writer.ProtocolVersion == 0)
+        if (writer.ProtocolVersion < ProtocolFeatures.LockSessionState)
         {
             WriteLocalInVersion0Format(writer);
             return;
@@ -101,7 +101,7 @@ public sealed partial class LockNode
         writer.Flag(_wasInterrupted);
         WriteSessions(writer, static session => !session.HasLostLocks);
         WriteSessions(writer, static session => session.HasLostLocks);
-        if (writer.ProtocolVersion >= QuorumOptions.ThirdRules) writer.Flag(_table.MayBeStale);
+        if (writer.ProtocolVersion >= ProtocolFeatures.StaleLockTable) writer.Flag(_table.MayBeStale);
     }
 
     /// <summary>

@@ -165,7 +165,7 @@ public sealed partial class LockNode : ILargeTable
     {
         if (Find(session) is not { } found) return LockSubmitResult.Accepted;   // the client is notified that the session has ended
         if (!found.Locks.TryGetValue(requested.Request, out var local) || local.Held is null) return LockSubmitResult.NotHeld;
-        if (local.PendingRequest is not null && (_table.ProtocolVersion == 0 || local.Held != requested.Mode)) return LockSubmitResult.Converting;
+        if (local.PendingRequest is not null && (_table.ProtocolVersion < ProtocolFeatures.LockConversionCancel || local.Held != requested.Mode)) return LockSubmitResult.Converting;
         return SubmitRequest(found, requested.Request, local, requested, effects) ? LockSubmitResult.Accepted : LockSubmitResult.TooManyInFlight;
     }
 
@@ -180,7 +180,7 @@ public sealed partial class LockNode : ILargeTable
         Find(session)?.Locks.ContainsKey(request) != true || Submit(new LockOperation.Write(session, request, value), effects) > 0;
 
     /// <summary>Revokes a session of any node on an operator's request. Returns false if too many operations are in flight.</summary>
-    public bool Revoke(SessionId session, ILockEffects effects) => effects.SubmitLockOperation(new LockOperation.Revoke(session.Number, session.Node, _table.ProtocolVersion > 0 ? session.Incarnation : 0).ToBytes()) > 0;
+    public bool Revoke(SessionId session, ILockEffects effects) => effects.SubmitLockOperation(new LockOperation.Revoke(session.Number, session.Node, _table.ProtocolVersion >= ProtocolFeatures.LockSessionState ? session.Incarnation : 0).ToBytes()) > 0;
 
     /// <summary>Releases a lock or cancels a waiting request. This is always accepted.</summary>
     public void Release(uint session, ulong request, ILockEffects effects)
@@ -198,7 +198,7 @@ public sealed partial class LockNode : ILargeTable
     /// <param name="effects">Receives the resulting effects.</param>
     public void Close(uint session, bool isLost, ILockEffects effects)
     {
-        if (_sessions.Remove(session, out var found) && (found.Locks.Count > 0 || found.ResumeOperation > 0)) SubmitOrQueue(new LockOperation.Close(session, isLost && _table.ProtocolVersion > 0), effects);
+        if (_sessions.Remove(session, out var found) && (found.Locks.Count > 0 || found.ResumeOperation > 0)) SubmitOrQueue(new LockOperation.Close(session, isLost && _table.ProtocolVersion >= ProtocolFeatures.LockValueInDoubt), effects);
     }
 
     /// <summary>Handles the expiry of this node's lease. Every session that holds a lock loses all its locks and is notified.</summary>

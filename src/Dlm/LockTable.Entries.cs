@@ -1,3 +1,5 @@
+using Membership.Quorum;
+
 namespace Membership.Dlm;
 
 /// <content>Adds, updates and removes lock entries, and keeps the table's counters consistent.</content>
@@ -65,7 +67,7 @@ internal sealed partial class LockTable
     /// <summary>Marks the lock value as in doubt if this holder could have changed it. In protocol version 0, an empty value is never in doubt.</summary>
     private void MarkValueInDoubt(LockEntry entry)
     {
-        if (entry.Held is LockMode.ProtectedWrite or LockMode.Exclusive && (ProtocolVersion > 0 || entry.Queue.Value.Length > 0)) entry.Queue.IsInDoubt = true;
+        if (entry.Held is LockMode.ProtectedWrite or LockMode.Exclusive && (ProtocolVersion >= ProtocolFeatures.LockValueInDoubt || entry.Queue.Value.Length > 0)) entry.Queue.IsInDoubt = true;
     }
 
     /// <summary>Like <see cref="RemoveSessionEntries(LockOwner, bool)"/>, but cancels only waiting requests and conversions.</summary>

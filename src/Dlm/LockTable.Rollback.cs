@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.Quorum;
 using Membership.Replication;
 
 namespace Membership.Dlm;
@@ -21,7 +22,7 @@ internal sealed partial class LockTable
     private readonly record struct UndoRecord(LogPosition Position, LockOwner Owner, NodeId ConflictingNode, Action Undo);
 
     /// <summary>Starts recording undo information, because the view is ending.</summary>
-    public void Suspend() => _isViewEnding = ProtocolVersion > 0;
+    public void Suspend() => _isViewEnding = ProtocolVersion >= ProtocolFeatures.LockSessionState;
 
     /// <summary>Rolls back what the sessions of the next view's members received after a log position. Grants to other sessions stay, because their nodes may have reported them.</summary>
     /// <param name="position">The last position that any member delivered in the regular view.</param>

@@ -102,7 +102,7 @@ internal sealed partial class LockTable
         writer.UInt16(entry.Slots);
         writer.Flag(entry.IsCached);
         writer.Flag(entry.IsTryLock);
-        if (_snapshotProtocolVersion == 0) return;
+        if (_snapshotProtocolVersion < ProtocolFeatures.LockSessionState) return;
         writer.Flag(hasEnded);
         writer.Flag(entry.Owner.IsClosedCleanly);
     }
@@ -113,7 +113,7 @@ internal sealed partial class LockTable
         var isRevoked = reader.Flag();
         var (request, first, token, held, wanted) = (reader.UInt64(), reader.UInt64(), reader.UInt64(), ReadMode(ref reader), ReadMode(ref reader));
         var (slots, isCached, isTryLock) = (reader.UInt16(), reader.Flag(), reader.Flag());
-        var (hasEnded, isClosedCleanly) = reader.ProtocolVersion > 0 ? (reader.Flag(), reader.Flag()) : default;
+        var (hasEnded, isClosedCleanly) = reader.ProtocolVersion >= ProtocolFeatures.LockSessionState ? (reader.Flag(), reader.Flag()) : default;
         if (held is null && wanted is null) reader.Fail();
         if (reader.HasFailed) return;
         var owner = GetOrAddOwner(session, hasEnded, isClosedCleanly);

@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.Quorum;
 using Membership.Replication;
 
 namespace Membership.Dlm;
@@ -73,7 +74,7 @@ internal sealed partial class LockTable
     /// <summary>Removes the sessions that have ended and cancels the waiting requests of the others. Large batches are deferred to a sweep, by a threshold that all members evaluate identically.</summary>
     private void EndLostSessions(List<LockOwner> owners, Func<LockOwner, bool> hasEnded)
     {
-        var isBulk = ProtocolVersion > 0 && owners.Sum(static owner => (long)owner.Locks.Count) > LocksPerStepMax;
+        var isBulk = ProtocolVersion >= ProtocolFeatures.BatchedLockRelease && owners.Sum(static owner => (long)owner.Locks.Count) > LocksPerStepMax;
         foreach (var lost in owners.Where(hasEnded).GroupBy(static owner => owner.Id.Node)) RecordFreedLocks(lost.Key, lost, isBulk);
         foreach (var owner in owners)
         {
@@ -95,7 +96,7 @@ internal sealed partial class LockTable
     /// <summary>Re-evaluates every lock that has waiters, or starts a sweep if there are too many.</summary>
     private void ServeAllWaiters()
     {
-        if (ProtocolVersion > 0 && _waiterCount > LocksPerStepMax) BeginSweep();
+        if (ProtocolVersion >= ProtocolFeatures.BatchedLockRelease && _waiterCount > LocksPerStepMax) BeginSweep();
         else
         {
             foreach (var queue in _needingReevaluation.ToList()) ServeWaiters(queue);
@@ -105,6 +106,6 @@ internal sealed partial class LockTable
     private void BeginStep(LogPosition position)
     {
         _position = position;
-        _grantsLeft = ProtocolVersion > 0 ? LocksPerStepMax : int.MaxValue;
+        _grantsLeft = ProtocolVersion >= ProtocolFeatures.BatchedLockRelease ? LocksPerStepMax : int.MaxValue;
     }
 }

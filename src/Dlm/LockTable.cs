@@ -90,7 +90,7 @@ internal sealed partial class LockTable
         _incarnations.Clear();
         foreach (var (node, incarnation) in members) _incarnations[node] = incarnation;
         foreach (var owner in _owners.Values) owner.IsLost = !sessions.Contains(owner.Id) && !interrupted.Contains(owner.Id);
-        MayBeStale = ProtocolVersion >= QuorumOptions.ThirdRules && !earlierLeasesExpired && sessions.Any(session => outOfStep.Contains(session.Node) && LocksOf(session).Any(static entry => entry.Held is not null));
+        MayBeStale = ProtocolVersion >= ProtocolFeatures.StaleLockTable && !earlierLeasesExpired && sessions.Any(session => outOfStep.Contains(session.Node) && LocksOf(session).Any(static entry => entry.Held is not null));
         foreach (var owner in _ended) owner.IsLost = true;   // another session may have held these locks since
         foreach (var owner in _owners.Values.Where(owner => interrupted.Contains(owner.Id)).ToList()) RemoveHeldLocks(owner);
 
@@ -130,16 +130,16 @@ internal sealed partial class LockTable
                 foreach (var acquire in batch.Locks) Acquire(session, acquire);
                 break;
             case LockOperation.Convert convert when Find(session, convert.Request) is { Held: not null, Wanted: null } entry: Convert(entry, convert); break;
-            case LockOperation.Convert convert when ProtocolVersion > 0 && Find(session, convert.Request) is { Held: { } held } entry && held == convert.Mode: CancelConversion(entry, held); break;
+            case LockOperation.Convert convert when ProtocolVersion >= ProtocolFeatures.LockConversionCancel && Find(session, convert.Request) is { Held: { } held } entry && held == convert.Mode: CancelConversion(entry, held); break;
             case LockOperation.Release release when Find(session, release.Request) is { } entry: Release(entry, release.IsReplay); break;
-            case LockOperation.CheckDeadlock check when ProtocolVersion >= QuorumOptions.ThirdRules && Find(session, check.Request) is { IsWaitingFirstLock: true } entry: BreakDeadlocks(entry); break;
+            case LockOperation.CheckDeadlock check when ProtocolVersion >= ProtocolFeatures.DeadlockRecheck && Find(session, check.Request) is { IsWaitingFirstLock: true } entry: BreakDeadlocks(entry); break;
             case LockOperation.Use use when Find(session, use.Request) is { IsCached: true } entry: Use(entry); break;
             case LockOperation.Write write when Find(session, write.Request) is { Held: LockMode.ProtectedWrite or LockMode.Exclusive } entry:
                 SaveForSnapshot(entry.Queue);
                 (entry.Queue.Value, entry.Queue.IsInDoubt) = (write.Value, false);
                 break;
-            case LockOperation.Close close when (ProtocolVersion > 0 || !close.IsLost) && _owners.TryGetValue(session, out var owner):
-                Close(owner, isClosedCleanly: ProtocolVersion > 0 && !close.IsLost);
+            case LockOperation.Close close when (ProtocolVersion >= ProtocolFeatures.LockValueInDoubt || !close.IsLost) && _owners.TryGetValue(session, out var owner):
+                Close(owner, isClosedCleanly: ProtocolVersion >= ProtocolFeatures.LockValueInDoubt && !close.IsLost);
                 break;
             case LockOperation.Revoke revoke when _incarnations.TryGetValue(revoke.Node, out var targetIncarnation) && (revoke.Incarnation == 0 || revoke.Incarnation == targetIncarnation): Revoke(new SessionId(revoke.Node, targetIncarnation, revoke.Session)); break;
             case LockOperation.Resume resume: Resume(session, resume.Former); break;
@@ -149,7 +149,7 @@ internal sealed partial class LockTable
 
     private void Close(LockOwner owner, bool isClosedCleanly)
     {
-        if (ProtocolVersion > 0 && owner.Locks.Count > LocksPerStepMax)
+        if (ProtocolVersion >= ProtocolFeatures.BatchedLockRelease && owner.Locks.Count > LocksPerStepMax)
         {
             MarkEnded(owner, isClosedCleanly);
             return;
@@ -202,14 +202,14 @@ internal sealed partial class LockTable
         Add(entry);
         if (!requested.Waits && !isFirst && !MayQueueTryLock(entry)) Refuse(entry, LockEventKind.Busy);
         else if (!requested.Waits) _deadlocks.Reset();   // a try-lock may wait without having been searched, which invalidates the cache
-        else if ((ProtocolVersion == 0 || !isFirst || !CanGrant(entry, requested.Mode)) && _deadlocks.FindCycle(entry) is { } cycle) Refuse(entry, LockEventKind.Deadlock, cycle.Description);   // an immediate grant cannot deadlock
+        else if ((ProtocolVersion < ProtocolFeatures.WorkUnitDeadlocks || !isFirst || !CanGrant(entry, requested.Mode)) && _deadlocks.FindCycle(entry) is { } cycle) Refuse(entry, LockEventKind.Deadlock, cycle.Description);   // an immediate grant cannot deadlock
         ServeWaiters(queue);
     }
 
     /// <summary>Returns true if all earlier waiters are try-locks for the same shareable mode. They are no reason to refuse this try-lock as busy.</summary>
     private bool MayQueueTryLock(LockEntry entry)
     {
-        if (ProtocolVersion == 0 || entry.Queue.Converting.Count > 0) return false;
+        if (ProtocolVersion < ProtocolFeatures.QueuedTryLock || entry.Queue.Converting.Count > 0) return false;
         var last = entry.Previous!;   // the entry is not first, and its predecessor passed the same check
         var (mode, isShared) = (entry.Wanted!.Value, entry.Slots > 1 || LockModes.AreCompatible(entry.Wanted.Value, entry.Wanted.Value));   // a try-lock has Wanted set
         return isShared && last.IsTryLock && (last.Wanted, last.Slots) == (mode, entry.Slots) && IsUndecided(entry);
@@ -252,7 +252,7 @@ internal sealed partial class LockTable
     private void Release(LockEntry entry, bool isReplay)
     {
         if (!isReplay && entry is { Held: LockMode.Exclusive, Slots: 1, Owner.IsLost: false }) entry.Queue.ReleasedInEra = CurrentViewEra;
-        if (isReplay && ProtocolVersion > 0) MarkValueInDoubt(entry);
+        if (isReplay && ProtocolVersion >= ProtocolFeatures.LockValueInDoubt) MarkValueInDoubt(entry);
         Remove(entry);
         ServeWaiters(entry.Queue);
     }
@@ -277,7 +277,7 @@ internal sealed partial class LockTable
     }
 
     /// <summary>The era that identifies the current view in <see cref="LockQueue.ReleasedInEra"/>. Before protocol version 3 it was the current era, so each new era discarded the proof that a lock was free.</summary>
-    private ulong CurrentViewEra => ProtocolVersion >= QuorumOptions.ThirdRules ? _viewStartEra : _position.Era;
+    private ulong CurrentViewEra => ProtocolVersion >= ProtocolFeatures.StaleLockTable ? _viewStartEra : _position.Era;
 
     /// <summary>Returns true if no holder inside or outside the view can conflict with granting this mode (DLM-1).</summary>
     private bool CanGrant(LockEntry entry, LockMode mode) =>
@@ -288,7 +288,7 @@ internal sealed partial class LockTable
         var queue = entry.Queue;
         SaveForSnapshot(queue);
         RecordUndo(entry);
-        var sharesSlots = ProtocolVersion >= QuorumOptions.ThirdRules && entry.Slots > 1;   // holders of other slots may have higher tokens
+        var sharesSlots = ProtocolVersion >= ProtocolFeatures.SemaphoreUpgradeTokens && entry.Slots > 1;   // holders of other slots may have higher tokens
         if (LockModes.HasFencingToken(mode) && (sharesSlots || entry.Held is not { } held || !LockModes.HasFencingToken(held) || !LockModes.IsNoStrongerThan(mode, held))) entry.Token = (_position.Era << 32) | (_position.Step << AcquisitionCountBits);   // an era ends before its step count overflows these bits
         if (entry.Held is null)
         {
@@ -312,7 +312,7 @@ internal sealed partial class LockTable
         Events.Add(new LockEvent(entry.Owner.Id, entry.Request, LockEventKind.Granted, mode, LockModes.HasFencingToken(mode) ? entry.Token : 0, entry.Queue.Value, entry.Queue.IsInDoubt) { AcquisitionsAllowed = acquisitionsAllowed });
 
     /// <summary>The number of low bits of a fencing token in which the client counts its local acquisitions under one grant. In protocol version 0 these bits belong to the step number.</summary>
-    private int AcquisitionCountBits => ProtocolVersion > 0 ? 10 : 0;
+    private int AcquisitionCountBits => ProtocolVersion >= ProtocolFeatures.CachedLockTokens ? 10 : 0;
 
     /// <summary>Refuses an entry's pending request. The entry keeps any mode that it already holds.</summary>
     private void Refuse(LockEntry entry, LockEventKind reason, string? cycle = null)
@@ -329,7 +329,7 @@ internal sealed partial class LockTable
         for (var next = queue.Next; next is not null; next = queue.Next)
         {
             var mode = next.Wanted!.Value;   // waiters have Wanted set
-            if (next.Owner.HasEnded || (ProtocolVersion > 0 && next.Owner.IsLost)) CancelWaiting(next);   // the sweep has not reached this entry yet
+            if (next.Owner.HasEnded || (ProtocolVersion >= ProtocolFeatures.BatchedLockRelease && next.Owner.IsLost)) CancelWaiting(next);   // the sweep has not reached this entry yet
             else if ((mode == sharedMode && next is { Held: null, Slots: 1 }) || CanGrant(next, mode))
             {
                 if (_grantsLeft <= 0)

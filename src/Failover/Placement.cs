@@ -148,12 +148,12 @@ internal sealed class PlacementRule(ResourceTable table)
 
     /// <summary>Where it will be, as far as that is known: what an operator holds stays.</summary>
     private NodeId? PlaceOf(ResourceEntry entry) =>
-        _placed.TryGetValue(entry.Spec.Name, out var placed) ? placed.Target : entry.IsHandsOff && table.Rules >= QuorumOptions.ThirdRules ? entry.Owner : null;
+        _placed.TryGetValue(entry.Spec.Name, out var placed) ? placed.Target : entry.IsHandsOff && table.Rules >= ProtocolVersions.V3 ? entry.Owner : null;
 
     /// <summary>Nodes from which nothing has to go that is not placed yet; all, where there is no such node.</summary>
     private List<NodeId> Undisturbed(List<ResourceEntry> group, List<NodeId> free)
     {
-        if (table.Rules < QuorumOptions.ThirdRules) return free;
+        if (table.Rules < ProtocolVersions.V3) return free;
         var disturbed = group.SelectMany(table.ApartFrom).Where(other => !_placed.ContainsKey(other.Spec.Name)).Select(static other => other.Owner).ToHashSet();
         var quiet = free.FindAll(node => !disturbed.Contains(node));
         return quiet.Count > 0 ? quiet : free;

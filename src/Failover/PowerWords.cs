@@ -9,7 +9,7 @@ namespace Membership.Failover;
 public sealed record PowerPlan(IReadOnlyList<PowerTarget> Devices, TimeSpan Delay, bool ForLocks)
 {
     /// <summary>The first rules by which a cluster acts on the power of machines.</summary>
-    public const uint FirstRules = 2;
+    public const uint FirstRules = Quorum.ProtocolFeatures.Fencing;
 
     /// <summary>There are no devices.</summary>
     public static PowerPlan None { get; } = new([], TimeSpan.Zero, false);

@@ -190,7 +190,7 @@ internal sealed class ResourceEntry(ResourceSpec spec)
         var entry = new ResourceEntry(SpecText.Read(ref reader)) { IsStopped = reader.Flag(), IsHandsOff = reader.Flag(), MovedTo = NodeOrNull(ref reader) };
         if (reader.ProtocolVersion > 0) (entry.IsRemoved, entry.IsNew) = (reader.Flag(), reader.Flag());
         entry.LostWith.UnionWith(reader.ProtocolVersion > 0 ? reader.Nodes() : NodeOrNull(ref reader) is { } lost ? [lost] : []);
-        if (reader.ProtocolVersion >= QuorumOptions.ThirdRules) entry.StartedAs = entry.StartText;   // what a keeper has kept was started by the section that was in force, and the next one may say otherwise
+        if (reader.ProtocolVersion >= ProtocolVersions.V3) entry.StartedAs = entry.StartText;   // what a keeper has kept was started by the section that was in force, and the next one may say otherwise
         return entry;
     }
 

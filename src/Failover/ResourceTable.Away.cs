@@ -34,7 +34,7 @@ internal sealed partial class ResourceTable
 
     /// <summary>The daemon before this one of a member said that it would be away, and that still counts. Null: it does not, or the rules do not ask this one to end it.</summary>
     public ulong? OwesReturn(NodeId node) =>
-        Rules >= QuorumOptions.ThirdRules && _away.TryGetValue(node, out var away) && Members.TryGetValue(node, out var facts) && facts.Boot != away.Boot ? away.Boot : null;
+        Rules >= ProtocolVersions.V3 && _away.TryGetValue(node, out var away) && Members.TryGetValue(node, out var facts) && facts.Boot != away.Boot ? away.Boot : null;
 
     private void GoAway(NodeId node, uint milliseconds)
     {
@@ -50,7 +50,7 @@ internal sealed partial class ResourceTable
         foreach (var entry in _entries)
         {
             if (!entry.Spec.Exclusive) entry.LostWith.Remove(node);
-            if (Rules >= QuorumOptions.ThirdRules && !Members.ContainsKey(node)) entry.ForgetMove(node);
+            if (Rules >= ProtocolVersions.V3 && !Members.ContainsKey(node)) entry.ForgetMove(node);
         }
     }
 
@@ -69,7 +69,7 @@ internal sealed partial class ResourceTable
     /// <summary>By older rules its word is over as soon as its keeper answers; from the third on the next daemon itself ends it.</summary>
     private void NoteBack(NodeId node)
     {
-        if (Rules < QuorumOptions.ThirdRules && _away.TryGetValue(node, out var away) && Members[node].Boot != away.Boot) _away.Remove(node);
+        if (Rules < ProtocolVersions.V3 && _away.TryGetValue(node, out var away) && Members[node].Boot != away.Boot) _away.Remove(node);
     }
 
     private bool IsWithAbsentDaemon(ResourceEntry entry) => entry.Holder is { } holder && _away.ContainsKey(holder);

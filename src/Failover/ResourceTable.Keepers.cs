@@ -13,7 +13,7 @@ internal sealed partial class ResourceTable
     private void Correct(ResourceEntry entry, ILookup<string, HeldResource> held)
     {
         entry.IsFree = false;
-        if (entry.MovedTo is { } moved && !Members.ContainsKey(moved) && !(Rules >= QuorumOptions.ThirdRules && IsExpected(moved))) entry.MovedTo = null;
+        if (entry.MovedTo is { } moved && !Members.ContainsKey(moved) && !(Rules >= ProtocolVersions.V3 && IsExpected(moved))) entry.MovedTo = null;
         foreach (var (node, failure) in entry.Failures.ToArray())
         {
             if (Members.TryGetValue(node, out var facts) && facts.Boot != failure.Boot) entry.Failures.Remove(node);

@@ -241,7 +241,7 @@ internal sealed partial class ResourceTable
     {
         var machine = Power.Of(node);
         machine.HasLeft = true;
-        if (Rules >= QuorumOptions.ThirdRules) machine.IsToComeBack = false;
+        if (Rules >= ProtocolVersions.V3) machine.IsToComeBack = false;
     }
 
     /// <summary>An operator's word about the power of a machine. What was known of it may have changed since: the devices of one that is missing are asked anew. By older rules nobody asked again whether one was off that had been before.</summary>
@@ -249,8 +249,8 @@ internal sealed partial class ResourceTable
     {
         var machine = Power.Of(power.Node);
         machine.IsWantedOff = !power.IsOn;
-        if (Rules >= QuorumOptions.ThirdRules) machine.IsStarting = false;
-        if (Rules >= QuorumOptions.ThirdRules && !power.IsOn) _confirmedDown.Remove(power.Node);
+        if (Rules >= ProtocolVersions.V3) machine.IsStarting = false;
+        if (Rules >= ProtocolVersions.V3 && !power.IsOn) _confirmedDown.Remove(power.Node);
         NoteToComeBack(power.Node, power.IsOn && !Members.ContainsKey(power.Node));
     }
 

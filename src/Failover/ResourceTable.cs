@@ -260,7 +260,7 @@ internal sealed partial class ResourceTable
     /// <summary>Its failures have stood for long enough. What runs with something is tried again beside that, and does not take it along to other nodes.</summary>
     private void Forgive(ResourceEntry entry)
     {
-        if (Rules >= QuorumOptions.ThirdRules && entry is { Phase: Phase.Idle, Spec.With: not null } && _relations.FirstOf(entry).Owner is { } beside) entry.Failures.Remove(beside);
+        if (Rules >= ProtocolVersions.V3 && entry is { Phase: Phase.Idle, Spec.With: not null } && _relations.FirstOf(entry).Owner is { } beside) entry.Failures.Remove(beside);
         else entry.Failures.Clear();
     }
 

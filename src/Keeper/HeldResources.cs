@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Threading.Channels;
-using Membership.Keeper.Processes;
 using Membership.Keeper.Resources;
 using Membership.Keeper.Watchdog;
 using Membership.KeeperContract;
+using Membership.Linux;
 
 namespace Membership.Keeper;
 

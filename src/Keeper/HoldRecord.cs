@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Membership.Keeper.Processes;
 using Membership.KeeperContract;
+using Membership.Linux;
 
 namespace Membership.Keeper;
 

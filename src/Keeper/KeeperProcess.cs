@@ -9,6 +9,7 @@ using Membership.Keeper.Processes;
 using Membership.Keeper.Resources;
 using Membership.Keeper.Watchdog;
 using Membership.KeeperContract;
+using Membership.Linux;
 
 namespace Membership.Keeper;
 
@@ -37,11 +38,11 @@ internal static class KeeperProcess
         // Mark inherited file descriptors close-on-exec, so that they do not leak into child processes.
         foreach (var path in Directory.EnumerateFiles("/proc/self/fd"))
         {
-            if (int.Parse(Path.GetFileName(path), CultureInfo.InvariantCulture) is > 2 and var descriptor) Posix.SetCloseOnExec(descriptor);
+            if (int.Parse(Path.GetFileName(path), CultureInfo.InvariantCulture) is > 2 and var descriptor) FileCalls.SetCloseOnExec(descriptor);
         }
 
         var log = new KeeperLog(Console.Error);
-        if (!Posix.TryBecomeSubreaper()) log.WriteLine($"cannot become a child subreaper, so orphaned processes of resources may not be found: {Posix.Describe(Posix.Errno)}");
+        if (!ProcessCalls.TryBecomeSubreaper()) log.WriteLine($"cannot become a child subreaper, so orphaned processes of resources may not be found: {Libc.Describe(Libc.Errno)}");
         var fatal = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var failures = BackgroundTasks.Watch(failure =>
         {

@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using Membership.Keeper.Processes;
 using Membership.KeeperContract;
+using Membership.Linux;
 
 namespace Membership.Keeper;
 
@@ -57,7 +58,7 @@ internal sealed class ProbeRunner(ChildProcesses children)
         }
         catch (TimeoutException)
         {
-            _ = Posix.Kill(-process.Id, Posix.SignalKill);
+            _ = ProcessCalls.Kill(-process.Id, ProcessCalls.SignalKill);
             return false;
         }
         finally

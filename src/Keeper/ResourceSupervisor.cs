@@ -1,6 +1,6 @@
-using Membership.Keeper.Processes;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
+using Membership.Linux;
 
 namespace Membership.Keeper;
 

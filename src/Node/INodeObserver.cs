@@ -37,7 +37,7 @@ public interface INodeObserver
     }
 
     /// <summary>Reports the outcome of <see cref="MembershipNode.ChangeQuorum"/>. The error is null on success, or else the reason for the rejection.</summary>
-    void QuorumChangeDone(ulong tag, string? error)
+    void QuorumChangeDone(ulong tag, NodeText? error)
     {
     }
 

@@ -257,7 +257,7 @@ public sealed partial class MembershipNode : IDisposable
     /// <returns>False if the report cannot be sent now, because the ring is forming or a member that predates protocol versions would mistake it for a client message.</returns>
     public bool Report(Instant now, ReadOnlySpan<byte> payload, INodeEffects effects)
     {
-        if (_totem.State != TotemState.Operational || _quorum.State is not { ProtocolVersion: > 0, IsSynchronizing: false, Outdated.Count: 0 }) return false;
+        if (_totem.State != TotemState.Operational || _quorum.State is not { ProtocolVersion: >= ProtocolFeatures.ProblemReports, IsSynchronizing: false, Outdated.Count: 0 }) return false;
         BeginInput(now, effects);
         _wiring.SubmitReport(payload);
         EndInput();

@@ -298,7 +298,7 @@ internal sealed class Wiring(LinkLayer links, TotemNode totem, QuorumNode quorum
 
     void IQuorumEffects.Persist(QuorumRecord record) => _host.PersistQuorum(record);
 
-    void IQuorumEffects.ChangeDone(ulong tag, string? error) => _host.Observer.QuorumChangeDone(tag, error);
+    void IQuorumEffects.ChangeDone(ulong tag, NodeText? error) => _host.Observer.QuorumChangeDone(tag, error);
 
     SubmitResult ICpgEffects.Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level) =>
         Submit(header, payload, level, ServiceId.Groups);

@@ -13,9 +13,12 @@ public sealed record MemberFile(NodeId Node, VoterSet File, string Problem, ulon
 /// <param name="Active">The committed voter set. Before the first primary view it is taken from the files.</param>
 /// <param name="Upcoming">Voter sets that are pending, or that wait for new nodes to join. Those nodes must be admitted to the ring.</param>
 /// <param name="Files">The members' files, in ascending node order. A member without an entry runs an older version that does not report its file.</param>
-/// <param name="WaitReason">A sentence that explains why the files have not taken effect; empty if all files match the active configuration.</param>
-public sealed record ClusterConfigurationState(VoterSet Active, IReadOnlyList<VoterSet> Upcoming, IReadOnlyList<MemberFile> Files, string WaitReason)
+/// <param name="WaitExplanation">A sentence that explains why the files have not taken effect; empty if all files match the active configuration.</param>
+public sealed record ClusterConfigurationState(VoterSet Active, IReadOnlyList<VoterSet> Upcoming, IReadOnlyList<MemberFile> Files, NodeText WaitExplanation)
 {
+    /// <summary><see cref="WaitExplanation"/> with numeric node ids, for traces.</summary>
+    public string WaitReason => WaitExplanation.ToString();
+
     /// <summary>The nodes that this node must be able to reach, in ascending order: current and upcoming voters. Without quorum this includes the nodes in the local file, which may be the only way to find the cluster.</summary>
     public IReadOnlyList<NodeId> Nodes { get; init; } = [];
 

@@ -34,14 +34,14 @@ public sealed partial class QuorumNode
     /// <summary>Adds to a new configuration the absent nodes that can still be quorate alone because they cannot persist it. Nodes that the new mode itself allows to be quorate alone are not listed.</summary>
     private VotingConfiguration WithAbsentSoloNodes(VotingConfiguration next)
     {
-        if (next.ProtocolVersion == 0) return next;
+        if (next.ProtocolVersion < ProtocolFeatures.AbsentNodeTracking) return next;
         return next with { AbsentSoloNodes = [.. QuorateAlone.Except(NodesQuorateAloneUnder(next.VoterSet!.Options)).Where(IsAbsentOrOutdated)] };   // a configuration created here always has a voter set
     }
 
     private VotingConfiguration ApplyConfirmedDown(NodeId node, bool isPermanent, IQuorumEffects effects)
     {
         RemoveUnaccountedNode(node, effects);
-        if (!isPermanent && Record.Voting.ProtocolVersion > 1) return Record.Voting;   // in protocol version 1 every confirmation was permanent
+        if (!isPermanent && Record.Voting.ProtocolVersion >= ProtocolFeatures.TemporaryConfirmDown) return Record.Voting;   // in protocol version 1 every confirmation was permanent
         return Record.Voting with { AbsentSoloNodes = [.. Record.Voting.AbsentSoloNodes.Where(other => other != node)] };
     }
 

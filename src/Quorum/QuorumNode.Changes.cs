@@ -144,7 +144,7 @@ public sealed partial class QuorumNode
     private ulong HighestExpectedUnder(VotingConfiguration next)
     {
         if (next.Expected == 0) return Record.HighestExpected;
-        if (next.ProtocolVersion >= QuorumOptions.ThirdRules) return QuorumRule.ExpectedUnder(next.VoterSet!.Options, next, 0);   // an agreed configuration has a voter set
+        if (next.ProtocolVersion >= ProtocolFeatures.ExpectedVotesOverride) return QuorumRule.ExpectedUnder(next.VoterSet!.Options, next, 0);   // an agreed configuration has a voter set
         return next.Expected != Record.Voting.Expected ? next.Expected : Record.HighestExpected;
     }
 
@@ -186,7 +186,7 @@ public sealed partial class QuorumNode
     }
 
     /// <summary>True if the witness has a higher configuration number than the cluster, which happens when all nodes have lost their state directories. The witness would refuse its votes until the cluster's number catches up.</summary>
-    private bool IsBehindWitness => _isPrimary && Record.Voting.ProtocolVersion >= QuorumOptions.ThirdRules && _witnessVotingNumber > Record.Voting.Number && IsQuorateWithoutWitness(Record);
+    private bool IsBehindWitness => _isPrimary && Record.Voting.ProtocolVersion >= ProtocolFeatures.WitnessCatchUp && _witnessVotingNumber > Record.Voting.Number && IsQuorateWithoutWitness(Record);
 
     private void StartRound(VotingConfiguration voting, Proposal? origin, IQuorumEffects effects)
     {
@@ -251,7 +251,7 @@ public sealed partial class QuorumNode
         else StartRound(next with { Number = NextCounter }, proposal, effects);
     }
 
-    private (VotingConfiguration? Next, string? Refusal) ValidateProposal(in Proposal proposal, IQuorumEffects effects)
+    private (VotingConfiguration? Next, NodeText? Refusal) ValidateProposal(in Proposal proposal, IQuorumEffects effects)
     {
         if (Record.Pending.Count >= QuorumRecord.PendingMax)
             return (null, $"{QuorumRecord.PendingMax} earlier changes are still pending; restore quorum so that they can complete, then try again");
@@ -268,13 +268,13 @@ public sealed partial class QuorumNode
         }
     }
 
-    private (VotingConfiguration? Next, string? Refusal) ValidateSetVotes(NodeId node, ulong votes)
+    private (VotingConfiguration? Next, NodeText? Refusal) ValidateSetVotes(NodeId node, ulong votes)
     {
         if (ActiveOptions.Mode == QuorumMode.TwoNode) return (null, "votes cannot be changed in two-node mode, where a single node has quorum regardless of its votes");
         var index = ActiveOptions.Voters.ToList().FindIndex(voter => voter.Node == node);
         if (index < 0) return (null, $"node {node} is not configured; the configured node ids are {string.Join(", ", ActiveOptions.Voters.Select(voter => voter.Node))}");
         if (votes > QuorumOptions.VotesMax) return (null, $"{votes} votes exceed the limit of {QuorumOptions.VotesMax} per node");
-        if (!_isPrimary) return (null, $"votes cannot be changed without quorum ({State.Reason}); bring the missing nodes back, or lower the expected votes if you are sure that they are down");
+        if (!_isPrimary) return (null, $"votes cannot be changed without quorum ({State.Explanation}); bring the missing nodes back, or lower the expected votes if you are sure that they are down");
         var voter = ActiveOptions.Voters[index];
         var others = Record.Voting.Votes.Where(changed => changed.Node != node);
         if (votes != voter.Votes) others = others.Append(new Voter(node, votes));
@@ -282,11 +282,11 @@ public sealed partial class QuorumNode
         return DescribeQuorumLoss(next) is { } reason ? (null, reason) : (next, null);
     }
 
-    private (VotingConfiguration? Next, string? Refusal) ValidateSetExpected(ulong expected, bool isForced)
+    private (VotingConfiguration? Next, NodeText? Refusal) ValidateSetExpected(ulong expected, bool isForced)
     {
         if (ActiveOptions.Mode == QuorumMode.TwoNode) return (null, "expected votes cannot be changed in two-node mode, where a single node has quorum");
         if (expected > QuorumOptions.ExpectedMax) return (null, $"{expected} expected votes exceed the limit of {QuorumOptions.ExpectedMax}");
-        if (!_isPrimary && !isForced) return (null, $"quorum was lost after this change was requested ({State.Reason}); if you are sure that the missing nodes are down, repeat the request");
+        if (!_isPrimary && !isForced) return (null, $"quorum was lost after this change was requested ({State.Explanation}); if you are sure that the missing nodes are down, repeat the request");
         var witness = ActiveOptions.Witness == WitnessAlgorithm.None ? 0 : ActiveOptions.WitnessVotes;
         var present = 0UL;
         foreach (var voter in ActiveOptions.Voters)
@@ -301,18 +301,19 @@ public sealed partial class QuorumNode
         }
 
         var next = Record.Voting with { Expected = expected - witness };
-        if (!_isPrimary && next.ProtocolVersion >= QuorumOptions.ThirdRules) next = next with { Excluded = [.. next.Excluded.Where(node => !IsPresent(node))] };   // an excluded node that is present again cannot vote in another partition
+        if (!_isPrimary && next.ProtocolVersion >= ProtocolFeatures.ExpectedVotesOverride) next = next with { Excluded = [.. next.Excluded.Where(node => !IsPresent(node))] };   // an excluded node that is present again cannot vote in another partition
 
         // Exclude the absent nodes when the expected votes drop. Their votes must not count in another partition as if nothing had changed.
         if (expected - witness < QuorumRule.ExpectedUnder(ActiveOptions, Record.Voting, Record.HighestExpected)) next = WithoutNodes(next, AbsentVoters());
         return DescribeQuorumLoss(next) is { } reason ? (null, reason) : (next, null);
     }
 
-    private string? DescribeQuorumLoss(VotingConfiguration next)
+    private NodeText? DescribeQuorumLoss(VotingConfiguration next)
     {
         if (!_isPrimary) return null;
         var decision = EvaluateQuorum(Record with { Voting = next });
-        return decision.IsQuorate ? null : $"the cluster would lose quorum: {decision.Reason}";
+        if (decision.IsQuorate) return null;
+        return $"the cluster would lose quorum: {decision.Explanation}";
     }
 
     private static VotingConfiguration WithoutNodes(VotingConfiguration voting, IReadOnlyList<NodeId> nodes) =>
@@ -323,7 +324,7 @@ public sealed partial class QuorumNode
 
     private bool IsPresent(NodeId node) => _present.Exists(present => present.Node == node);
 
-    private void CompleteProposal(in Proposal proposal, string? refusal, IQuorumEffects effects)
+    private void CompleteProposal(in Proposal proposal, NodeText? refusal, IQuorumEffects effects)
     {
         if (proposal.Sender != _self || proposal.Incarnation != _incarnation || proposal.Kind is ProposalKind.ExcludeAbsent or ProposalKind.Downscale or ProposalKind.EndWait or ProposalKind.ConfirmDown) return;
         var tag = proposal.Tag;

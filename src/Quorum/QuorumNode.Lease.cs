@@ -56,7 +56,7 @@ public sealed partial class QuorumNode
     }
 
     /// <summary>Returns false if an absent node can be quorate alone, as in two-node mode. That node may be acting too, so this view never gets an exclusive lease.</summary>
-    private bool MayBeExclusive(View view) => Record.Voting.ProtocolVersion > 0
+    private bool MayBeExclusive(View view) => Record.Voting.ProtocolVersion >= ProtocolFeatures.AbsentNodeTracking
         ? QuorateAlone.All(node => Contains(view, node))
         : ActiveAndPendingOptions.All(options => options.Mode != QuorumMode.TwoNode || view.Members.Count >= options.Voters.Count);
 

@@ -24,7 +24,7 @@ public sealed partial class QuorumNode
     {
         _memberProtocolVersions.Clear();
         _unsupportedPeerVersion = 0;
-        if (_supportedProtocolVersion == 0) return;
+        if (_supportedProtocolVersion < ProtocolFeatures.VersionNegotiation) return;
         var writer = BeginMessage(QuorumMessageKind.ProtocolVersion);
         writer.UInt32(_supportedProtocolVersion);
         writer.UInt32(Record.HighestProtocolVersion);
@@ -40,7 +40,7 @@ public sealed partial class QuorumNode
         _memberProtocolVersions[sender] = supported;
         if (IsOutdated || active <= _supportedProtocolVersion) return true;
         _unsupportedPeerVersion = active;
-        PublishState(State with { View = _view, IsQuorate = false, Lease = null, IsSynchronizing = true, Reason = $"node {sender} uses protocol version {active}, but this daemon supports only versions up to {_supportedProtocolVersion}: upgrade this daemon" }, effects);
+        PublishState(State with { View = _view, IsQuorate = false, Lease = null, IsSynchronizing = true, Explanation = $"node {sender} uses protocol version {active}, but this daemon supports only versions up to {_supportedProtocolVersion}: upgrade this daemon" }, effects);
         return true;
     }
 

@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Text;
 using Membership.Links;
 using Membership.Totem;
 
@@ -153,7 +151,7 @@ public sealed partial class QuorumNode
 
     private void PublishConfiguration(IQuorumEffects effects)
     {
-        var waitReason = _view is null || _isSynchronizing || _isInTransition ? Configuration.WaitReason : DescribeWaitReason();
+        var waitReason = _view is null || _isSynchronizing || _isInTransition ? Configuration.WaitExplanation : DescribeWaitReason();
         var upcoming = Record.Pending.Select(voting => voting.VoterSet!).Where(voterSet => voterSet != ActiveVoterSet).ToList();   // RestoreRecord and AdoptMergedRecord set the voter set
         if (_view is not null && _isPrimary && FindCommonFile() is { } file && file != ActiveVoterSet && !upcoming.Contains(file)) upcoming.Add(file);
         var state = new ClusterConfigurationState(ActiveVoterSet, upcoming, [.. _files.Values], waitReason) { Nodes = NodesToReach(upcoming) };
@@ -165,36 +163,37 @@ public sealed partial class QuorumNode
     private NodeId[] NodesToReach(IEnumerable<VoterSet> upcoming) =>
         [.. (State is { IsQuorate: true } ? upcoming : upcoming.Append(_file)).Append(ActiveVoterSet).SelectMany(voterSet => voterSet.Options.Voters).Select(voter => voter.Node).Distinct().Order()];
 
-    private string DescribeWaitReason()
+    private NodeText DescribeWaitReason()
     {
-        if (_recordBeforeBootstrap is not null) return "no configuration is active yet, because this partition has never had quorum" + DescribeAbsentListedNodes();
-        if (!_isPrimary && _present.Find(static node => node.IsFresh) is { IsFresh: true } fresh && DescribeAbsentListedNodes() is { Length: > 0 } absentListed)
+        if (_recordBeforeBootstrap is not null) return $"no configuration is active yet, because this partition has never had quorum{DescribeAbsentListedNodes()}";
+        if (!_isPrimary && _present.Find(static node => node.IsFresh) is { IsFresh: true } fresh && DescribeAbsentListedNodes() is { IsEmpty: false } absentListed)
             return $"node {fresh.Node} has no saved cluster state, so its votes count only when every node listed in any configuration file is present{absentListed}";
         if (_files.Values.All(member => member.File == ActiveVoterSet && member.Problem.Length == 0) && _files.Count == _view!.Members.Count) return "";   // only called within a view
         if (_files.Values.FirstOrDefault(member => member.Problem.Length > 0) is { } broken) return $"the configuration file of node {broken.Node} has errors: {broken.Problem}";
         var withoutFile = _view!.Members.Where(member => !_files.ContainsKey(member.Node)).Select(member => member.Node).ToList();
-        if (withoutFile.Count > 0) return _files.Values.All(member => member.File == ActiveVoterSet) ? "" : $"{QuorumMessageText.FormatNodes(withoutFile)} {(withoutFile.Count == 1 ? "runs" : "run")} an older version that does not support configuration changes";
-        if (FindCommonFile() is not { } file) return $"the configuration files differ: {string.Join("; ", _files.Values.GroupBy(member => member.File).Select(DescribeFileGroup))}";
+        if (withoutFile.Count > 0 && _files.Values.All(member => member.File == ActiveVoterSet)) return "";
+        if (withoutFile.Count > 0) return $"{NodeText.Nodes(withoutFile)} {(withoutFile.Count == 1 ? "runs" : "run")} an older version that does not support configuration changes";
+        if (FindCommonFile() is not { } file) return $"the configuration files differ: {NodeText.Join("; ", _files.Values.GroupBy(member => member.File).Select(DescribeFileGroup))}";
         if (Record.Pending.Count > 0) return "the configuration change is in progress";
         if (!_isPrimary) return "all nodes in this partition have the same new configuration file; it will be applied when the partition has quorum";
-        return $"all members have the same new configuration file, but they would not have quorum under it: {EvaluateQuorum(Record with { Voting = CreateVotingFromFile(file) }).Reason}";
+        return $"all members have the same new configuration file, but they would not have quorum under it: {EvaluateQuorum(Record with { Voting = CreateVotingFromFile(file) }).Explanation}";
     }
 
     /// <summary>Describes the files that block startup because they list an absent node that another member's file does not list.</summary>
-    private string DescribeAbsentListedNodes()
+    private NodeText DescribeAbsentListedNodes()
     {
-        var text = new StringBuilder();
+        List<NodeText> clauses = [];
         foreach (var member in _files.Values)
         {
             NodeId[] absent = [.. NodesListedIn(member.File).Where(node => !Contains(_view!, node) && _files.Values.Any(other => !NodesListedIn(other.File).Contains(node)))];   // only called within a view
-            if (absent.Length > 0) text.Append(CultureInfo.InvariantCulture, $"; the file of node {member.Node} lists {QuorumMessageText.FormatNodes(absent)}, which {(absent.Length == 1 ? "is" : "are")} missing");
+            if (absent.Length > 0) clauses.Add($"; the file of node {member.Node} lists {NodeText.Nodes(absent)}, which {(absent.Length == 1 ? "is" : "are")} missing");
         }
 
-        return text.ToString();
+        return NodeText.Join("", clauses);
     }
 
-    private string DescribeFileGroup(IGrouping<VoterSet?, MemberFile> members) =>
-        $"{QuorumMessageText.FormatNodes([.. members.Select(member => member.Node)])} {(members.Key == ActiveVoterSet ? "with the active configuration" : "with a different configuration")}";
+    private NodeText DescribeFileGroup(IGrouping<VoterSet?, MemberFile> members) =>
+        $"{NodeText.Nodes([.. members.Select(member => member.Node)])} {(members.Key == ActiveVoterSet ? "with the active configuration" : "with a different configuration")}";
 
     /// <summary>Returns the earlier lease durations if they are longer than those of <paramref name="next"/>, because a node outside the view may still hold such a lease. Otherwise returns zero.</summary>
     private LeaseTimes EarlierLeases(VotingConfiguration next)

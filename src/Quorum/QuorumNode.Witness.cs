@@ -37,7 +37,7 @@ public sealed partial class QuorumNode
         if (isGranted == _hasAnnouncedGrant) return;
         _hasAnnouncedGrant = isGranted;
         _withdrawalDeadline = isGranted ? Instant.Never : now + ShortestLeases.LinkDown;
-        if (isGranted && Record.Voting.ProtocolVersion > 0)
+        if (isGranted && Record.Voting.ProtocolVersion >= ProtocolFeatures.WitnessGrantHistory)
         {
             var elsewhere = BeginMessage(QuorumMessageKind.LastGrantElsewhere);
             elsewhere.UInt32(response!.LastGrantElsewhere is { } number ? (uint)Math.Min(number, UnknownGrant) : UnknownGrant);
@@ -113,7 +113,7 @@ public sealed partial class QuorumNode
     /// <summary>Returns the record for a view that is about to become primary. It holds the latest grant that any member knows of, and the absent nodes that may have been in a primary view unknown to the members.</summary>
     private QuorumRecord WithGrantHistory(QuorumRecord record)
     {
-        if (record.Voting.ProtocolVersion == 0) return record;
+        if (record.Voting.ProtocolVersion < ProtocolFeatures.WitnessGrantHistory) return record;
         var newest = _present.Max(static node => node.GrantNumber);
         var unaccounted = _present.Where(node => node.GrantNumber == newest).SelectMany(static node => node.UnaccountedNodes);   // members with an older grant may list nodes that others have met since
         if (_lastGrantElsewhere > newest && !IsQuorateWithoutWitness(record)) unaccounted = unaccounted.Concat(ActiveAndPendingOptions.SelectMany(static options => options.Voters).Select(static voter => voter.Node));
@@ -126,7 +126,7 @@ public sealed partial class QuorumNode
     /// <summary>Persists the number of a grant that the witness gave to a view that was already primary.</summary>
     private void RecordGrant(IQuorumEffects effects)
     {
-        if (Record.Voting.ProtocolVersion == 0 || _grantNumber <= Record.GrantNumber) return;
+        if (Record.Voting.ProtocolVersion < ProtocolFeatures.WitnessGrantHistory || _grantNumber <= Record.GrantNumber) return;
         Persist(Record with { GrantNumber = _grantNumber }, effects);
         ShareGrantHistory();
     }

@@ -41,7 +41,7 @@ public sealed partial class QuorumNode
         _startWait = options.StartWait;
         Configuration = new ClusterConfigurationState(ActiveVoterSet, [], [], "") { Nodes = NodesToReach(Record.Pending.Select(voting => voting.VoterSet!)) };   // RestoreRecord set the voter sets
         var decision = QuorumRule.Decide(new QuorumInput(ActiveOptions, Record, [], false));
-        State = CreateState(null, decision with { IsQuorate = false, Reason = "this node has not formed a view yet" }, true);
+        State = CreateState(null, decision with { IsQuorate = false, Explanation = "this node has not formed a view yet" }, true);
     }
 
     /// <summary>The current quorum state.</summary>
@@ -97,8 +97,8 @@ public sealed partial class QuorumNode
             QuorumMessageKind.Acknowledge => OnAcknowledge(now, delivery.Sender, ring, ref reader, effects),
             QuorumMessageKind.Witness => OnWitnessMessage(now, delivery.Sender, ring, ref reader, effects),
             QuorumMessageKind.WitnessVotingNumber => OnWitnessVotingNumberMessage(now, ring, ref reader, effects),
-            QuorumMessageKind.LastGrantElsewhere when _supportedProtocolVersion > 0 => OnLastGrantElsewhereMessage(ring, ref reader),
-            QuorumMessageKind.ProtocolVersion when _supportedProtocolVersion > 0 => OnProtocolVersionMessage(delivery.Sender, ring, ref reader, effects),
+            QuorumMessageKind.LastGrantElsewhere when _supportedProtocolVersion >= ProtocolFeatures.WitnessGrantHistory => OnLastGrantElsewhereMessage(ring, ref reader),
+            QuorumMessageKind.ProtocolVersion when _supportedProtocolVersion >= ProtocolFeatures.VersionNegotiation => OnProtocolVersionMessage(delivery.Sender, ring, ref reader, effects),
             _ => false,
         };
         if (!isWellFormed) MalformedCount++;
@@ -157,7 +157,7 @@ public sealed partial class QuorumNode
         var full = BeginMessage(QuorumMessageKind.FullReport);
         report.WriteFull(full);
         effects.Submit(full.ToArray());
-        if (HasOlderPeers && Record.HighestProtocolVersion == 0)
+        if (HasOlderPeers && Record.HighestProtocolVersion < ProtocolFeatures.VersionNegotiation)
         {
             var plain = BeginMessage(QuorumMessageKind.Report);
             report.Write(plain);
@@ -275,7 +275,7 @@ public sealed partial class QuorumNode
         decision.Votes,
         decision.Needed,
         decision.Expected,
-        decision.Reason,
+        decision.Explanation,
         [.. ActiveOptions.Voters.Select(voter => new QuorumMember(voter.Node, Record.Voting.VotesOf(voter), view is not null && Contains(view, voter.Node)))],
         Record.Epoch,
         isSynchronizing,

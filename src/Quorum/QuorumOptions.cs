@@ -56,17 +56,11 @@ public sealed record QuorumOptions
     /// <summary>The maximum value of the expected votes.</summary>
     public const ulong ExpectedMax = VotesMax * (NodeTable.Max + 1);
 
-    /// <summary>Protocol version 3. It changes several decisions about quorum, resources and locks, each documented where it is checked. Older releases keep the previous behaviour.</summary>
-    public const uint ThirdRules = 3;
-
-    /// <summary>The highest protocol version that this release supports. See <see cref="QuorumState.ProtocolVersion"/>.</summary>
-    public const uint NewestRules = ThirdRules;
-
     /// <summary>The id of the local node.</summary>
     public required NodeId Self { get; init; }
 
     /// <summary>The highest protocol version that this node supports. This setting is local and not replicated. With 0, the node behaves like a release that predates protocol versions.</summary>
-    public uint SupportedProtocolVersion { get; init; } = NewestRules;
+    public uint SupportedProtocolVersion { get; init; } = ProtocolVersions.Newest;
 
     /// <summary>All configured nodes, in ascending id order.</summary>
     public required IReadOnlyList<Voter> Voters { get; init; }

@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Text;
 using Membership.Links;
 
 namespace Membership.Quorum;
@@ -8,9 +6,13 @@ namespace Membership.Quorum;
 /// <param name="Votes">The votes that are present and count, including those granted by the witness.</param>
 /// <param name="Needed">The votes required for quorum.</param>
 /// <param name="Expected">The expected votes of the whole cluster, including the witness.</param>
-/// <param name="Reason">A sentence that explains the result.</param>
+/// <param name="Explanation">A sentence that explains the result.</param>
 /// <param name="Flags">Keywords for the options and conditions that apply, such as two-node.</param>
-public sealed record QuorumDecision(bool IsQuorate, ulong Votes, ulong Needed, ulong Expected, string Reason, IReadOnlyList<string> Flags);
+public sealed record QuorumDecision(bool IsQuorate, ulong Votes, ulong Needed, ulong Expected, NodeText Explanation, IReadOnlyList<string> Flags)
+{
+    /// <summary><see cref="Explanation"/> with numeric node ids.</summary>
+    public string Reason => Explanation.ToString();
+}
 
 /// <summary>Decides whether the members of a view have quorum. This is a pure function: the same input gives the same result on every node.</summary>
 /// <remarks>
@@ -27,7 +29,7 @@ public static class QuorumRule
         foreach (var pending in input.Record.Pending)
         {
             var other = DecideUnder(input, pending);
-            if (!other.IsQuorate) return other with { Reason = $"{other.Reason}; these numbers include a vote change that was pending when the members separated" };
+            if (!other.IsQuorate) return other with { Explanation = $"{other.Explanation}; these numbers include a vote change that was pending when the members separated" };
         }
 
         return IsWaitingForAll(input) ? AsWaitingForAll(input, decision) : decision;
@@ -56,13 +58,13 @@ public static class QuorumRule
         var options = OptionsOf(input, voting);
 
         // Nodes are excluded because they might vote in another partition. With every node present there is no other partition, so all votes count again.
-        if (voting.ProtocolVersion > 0 && voting.Excluded.Count > 0 && AreAllKnownNodesPresent(input)) voting = voting with { Excluded = [] };
+        if (voting.ProtocolVersion >= ProtocolFeatures.FullMembershipCheck && voting.Excluded.Count > 0 && AreAllKnownNodesPresent(input)) voting = voting with { Excluded = [] };
         var expected = ExpectedUnder(options, voting, input.Record.HighestExpected) + (options.Witness == WitnessAlgorithm.None ? 0 : options.WitnessVotes);
 
         // A grant counts only for configurations that name the active witness. The witness of another configuration has not been asked.
         var isGranted = input.IsWitnessGranted && options.WitnessName == OptionsOf(input, input.Record.Voting).WitnessName;
         var votes = isGranted ? options.WitnessVotes : 0;
-        var ignoresFresh = input.Present.Any(static node => node.IsFresh) && !(voting.ProtocolVersion > 0 ? AreAllKnownNodesPresent(input) : AreAllPresent(input, options));
+        var ignoresFresh = input.Present.Any(static node => node.IsFresh) && !(voting.ProtocolVersion >= ProtocolFeatures.FullMembershipCheck ? AreAllKnownNodesPresent(input) : AreAllPresent(input, options));
         foreach (var voter in options.Voters)
         {
             if (TryFind(input.Present, voter.Node, out var present) && Counts(present)) votes += voting.VotesOf(voter);
@@ -71,7 +73,7 @@ public static class QuorumRule
         var needed = options.Mode == QuorumMode.TwoNode ? 1 : (expected / 2) + 1;
 
         // If all nodes with votes have left cleanly, the expected votes are 0. Zero of zero votes is not a tie.
-        var isTie = options.TieBreaker != TieBreakerKind.None && votes < needed && expected % 2 == 0 && votes == expected / 2 && (votes > 0 || voting.ProtocolVersion == 0);
+        var isTie = options.TieBreaker != TieBreakerKind.None && votes < needed && expected % 2 == 0 && votes == expected / 2 && (votes > 0 || voting.ProtocolVersion < ProtocolFeatures.NoTieWithoutVotes);
         var tieBreakerNode = isTie ? FindTieBreakerNode(options, voting.LastPrimaryMembers) : null;
         var isTieWon = tieBreakerNode is { } node && TryFind(input.Present, node, out var tieBreakerMember) && Counts(tieBreakerMember);
         var flags = BuildFlags(options, voting, isGranted);
@@ -79,7 +81,7 @@ public static class QuorumRule
         if (ignoresFresh) flags.Add("no-record");
         var reason = BuildReason(input, options, voting, isGranted, $"{votes} of {expected} votes, need {needed}", ignoresFresh);
         if (isTie) Append(reason, tieBreakerNode, isTieWon);
-        return new QuorumDecision(votes >= needed || isTieWon, votes, needed, expected, reason.ToString(), flags);
+        return new QuorumDecision(votes >= needed || isTieWon, votes, needed, expected, NodeText.Join("; ", reason), flags);
 
         bool Counts(in PresentNode node) => !node.IsOutdated && !(ignoresFresh && node.IsFresh);
     }
@@ -106,7 +108,7 @@ public static class QuorumRule
     private static QuorumDecision AsWaitingForAll(QuorumInput input, QuorumDecision decision) => decision with
     {
         IsQuorate = false,
-        Reason = $"{decision.Reason}; waiting for all nodes (wait_for_all): since they started, these daemons have seen neither all nodes nor a quorate partition",
+        Explanation = $"{decision.Explanation}; waiting for all nodes (wait_for_all): since they started, these daemons have seen neither all nodes nor a quorate partition",
         Flags = [.. decision.Flags, "waiting-for-all"],
     };
 
@@ -157,9 +159,9 @@ public static class QuorumRule
         return flags;
     }
 
-    private static StringBuilder BuildReason(QuorumInput input, QuorumOptions options, VotingConfiguration voting, bool isWitnessGranted, string votes, bool ignoresFresh)
+    private static List<NodeText> BuildReason(QuorumInput input, QuorumOptions options, VotingConfiguration voting, bool isWitnessGranted, string votes, bool ignoresFresh)
     {
-        var text = new StringBuilder(votes);
+        List<NodeText> text = [votes];
         Append(text, options.Voters.Where(voter => voting.VotesOf(voter) > 0 && !TryFind(input.Present, voter.Node, out _)), "missing");
         Append(text, options.Voters.Where(voter => voting.Excluded.Contains(voter.Node) && !TryFind(input.Present, voter.Node, out _)), "absent and not counted (left cleanly or excluded from voting)");
         Append(text, options.Voters.Where(voter => voting.Excluded.Contains(voter.Node) && TryFind(input.Present, voter.Node, out _)), "present but not counted until a quorate partition readmits it");
@@ -175,20 +177,19 @@ public static class QuorumRule
 
         if (options.Witness == WitnessAlgorithm.None) return text;
         var status = isWitnessGranted ? "are granted" : "are not granted";
-        return text.Append(CultureInfo.InvariantCulture, $"; the witness's votes ({options.WitnessVotes}) {status}");
+        text.Add($"the witness's votes ({options.WitnessVotes}) {status}");
+        return text;
     }
 
-    private static void Append(StringBuilder text, IEnumerable<Voter> voters, string status)
+    private static void Append(List<NodeText> text, IEnumerable<Voter> voters, string status)
     {
-        string[] nodes = [.. voters.Select(voter => voter.Node.ToString())];
-        if (nodes.Length == 0) return;
-        var names = nodes.Length == 1 ? $"node {nodes[0]} is" : $"nodes {string.Join(", ", nodes[..^1])} and {nodes[^1]} are";
-        text.Append(CultureInfo.InvariantCulture, $"; {names} {status}");
+        NodeId[] nodes = [.. voters.Select(static voter => voter.Node)];
+        if (nodes.Length > 0) text.Add($"{NodeText.Nodes(nodes)} {(nodes.Length == 1 ? "is" : "are")} {status}");
     }
 
-    private static void Append(StringBuilder text, NodeId? tieBreakerNode, bool isPresent)
+    private static void Append(List<NodeText> text, NodeId? tieBreakerNode, bool isPresent)
     {
-        if (tieBreakerNode is not { } node) text.Append("; even split, and the tie-breaker has no node from an earlier primary view to decide it");
-        else text.Append(CultureInfo.InvariantCulture, $"; even split, decided by tie-breaker node {node}, which is {(isPresent ? "present" : "missing")}");
+        if (tieBreakerNode is not { } node) text.Add("even split, and the tie-breaker has no node from an earlier primary view to decide it");
+        else text.Add($"even split, decided by tie-breaker node {node}, which is {(isPresent ? "present" : "missing")}");
     }
 }

@@ -12,7 +12,7 @@ public readonly record struct QuorumMember(NodeId Node, ulong Votes, bool IsPres
 /// <param name="Votes">The votes present, including those granted by the witness.</param>
 /// <param name="Needed">The votes required for quorum.</param>
 /// <param name="Expected">The expected votes of the whole cluster.</param>
-/// <param name="Reason">A sentence that states which votes counted and which were missing.</param>
+/// <param name="Explanation">A sentence that states which votes counted and which were missing.</param>
 /// <param name="Members">All configured nodes, in ascending id order.</param>
 /// <param name="Epoch">The number of the last known primary view. It increases by one each time a view becomes quorate.</param>
 /// <param name="IsSynchronizing">True while the members' reports are being exchanged. Meanwhile quorum can be kept or lost, but not gained.</param>
@@ -24,13 +24,16 @@ public sealed record QuorumState(
     ulong Votes,
     ulong Needed,
     ulong Expected,
-    string Reason,
+    NodeText Explanation,
     IReadOnlyList<QuorumMember> Members,
     ulong Epoch,
     bool IsSynchronizing,
     bool WitnessGranted,
     IReadOnlyList<string> Flags)
 {
+    /// <summary><see cref="Explanation"/> with numeric node ids, for logs and traces.</summary>
+    public string Reason => Explanation.ToString();
+
     /// <summary>The interval in which this view may act exclusively, renewed while it has quorum. Null without quorum, or if the view can never be exclusive (a single node in two-node mode).</summary>
     public QuorumLease? Lease { get; init; }
 
@@ -138,5 +141,5 @@ public interface IQuorumEffects
     void Persist(QuorumRecord record);
 
     /// <summary>Reports the result of the change with this tag. <paramref name="error"/> is null if it took effect, or else the reason for rejecting it.</summary>
-    void ChangeDone(ulong tag, string? error);
+    void ChangeDone(ulong tag, NodeText? error);
 }

@@ -22,7 +22,7 @@ internal static class VoterSetFields
         writer.UInt64((ulong)record.EarlierLeases.LinkDown.Ticks);
 
         // Versions that predate protocol version numbers cannot parse the fields below. That is intended: they must reject such a record.
-        if (record.HighestProtocolVersion == 0) return;
+        if (record.HighestProtocolVersion < ProtocolFeatures.VersionNegotiation) return;
         foreach (var voting in record.Pending.Prepend(record.Voting))
         {
             writer.UInt32(voting.ProtocolVersion);
@@ -67,7 +67,7 @@ internal static class VoterSetFields
         var pending = new VotingConfiguration[record.Pending.Count];
         for (var i = 0; i < pending.Length; i++) pending[i] = ReadVersionedFields(ref reader, record.Pending[i]);
         record = record with { Voting = voting, Pending = pending, GrantNumber = reader.UInt32(), UnaccountedNodes = reader.ShortNodeList() };
-        if (record.HighestProtocolVersion == 0) reader.Fail();   // the writer omits these fields at protocol version 0
+        if (record.HighestProtocolVersion < ProtocolFeatures.VersionNegotiation) reader.Fail();   // the writer omits these fields at protocol version 0
         return record;
     }
 

@@ -41,7 +41,7 @@ public sealed partial class ReplicationNode
         if (!_isExchanging || _hasReported || _isInTransition) return;
         _hasReported = true;
         var writer = BeginMessage(MessageKind.Report);
-        var mustConfirmExpiry = _previousView == default ? _protocolVersion > 0 && _quorum!.QuorateAlone.Contains(_options.Self) : _previousView.MustConfirmExpiry;   // not null: set by OnView
+        var mustConfirmExpiry = _previousView == default ? _protocolVersion >= ProtocolFeatures.AbsentNodeTracking && _quorum!.QuorateAlone.Contains(_options.Self) : _previousView.MustConfirmExpiry;   // not null: set by OnView
         new ReplicationReport(_highestEra, Position, _isFromRecord, _previousView.Ring, _previousView.Count, _previousView.EarlierLeasesExpired, mustConfirmExpiry, _lastGrant, WriteState(), WriteLocal(), _announcedPosition, _isProvisional, _protocolVersion).Write(writer);
         effects.SubmitSafe(writer.ToArray());
     }
@@ -145,7 +145,7 @@ public sealed partial class ReplicationNode
         if (_quorumGain != QuorumGain.None) return continuing;
         foreach (var (_, (_, candidate)) in _reports)
         {
-            if (candidate.PreviousRing == default || !IsQuorumContinuous(candidate.WitnessGrant) || (_quorum!.ProtocolVersion > 0 && candidate.PreviousRing != _reports[newest].Report.PreviousRing)) continue;   // not null in a primary view
+            if (candidate.PreviousRing == default || !IsQuorumContinuous(candidate.WitnessGrant) || (_quorum!.ProtocolVersion >= ProtocolFeatures.DivergenceTracking && candidate.PreviousRing != _reports[newest].Report.PreviousRing)) continue;   // not null in a primary view
             foreach (var (node, (_, report)) in _reports)
             {
                 if (report.PreviousRing == candidate.PreviousRing) continuing.Add(node);

@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.Quorum;
 using Membership.Totem;
 
 namespace Membership.Replication;
@@ -92,10 +93,10 @@ public sealed partial class ReplicationNode
     }
 
     /// <summary>Returns true if this node comes from a different primary view than the member whose state is adopted, so that state lacks this node's grants.</summary>
-    private bool WasInOtherPrimaryView(NodeId newest) => _quorum!.ProtocolVersion > 0 && _reports[_options.Self].Report.PreviousRing is var from && from != default && from != _reports[newest].Report.PreviousRing;   // not null in a primary view
+    private bool WasInOtherPrimaryView(NodeId newest) => _quorum!.ProtocolVersion >= ProtocolFeatures.DivergenceTracking && _reports[_options.Self].Report.PreviousRing is var from && from != default && from != _reports[newest].Report.PreviousRing;   // not null in a primary view
 
     /// <summary>Returns true if a node that joins the continuing members must confirm lease expiry. It must if it can be quorate alone under the current or previous voting configuration, because it may have held leases until now and lost track of them in a restart.</summary>
-    private bool MayHaveBeenQuorateAlone(NodeId node, SortedSet<NodeId> continuing) => _quorum!.ProtocolVersion > 0 && !continuing.Contains(node) && (_quorum.QuorateAlone.Contains(node) || _reports[node].Report.MustConfirmExpiry);   // not null in a primary view
+    private bool MayHaveBeenQuorateAlone(NodeId node, SortedSet<NodeId> continuing) => _quorum!.ProtocolVersion >= ProtocolFeatures.AbsentNodeTracking && !continuing.Contains(node) && (_quorum.QuorateAlone.Contains(node) || _reports[node].Report.MustConfirmExpiry);   // not null in a primary view
 
     /// <summary>True if every node that can be quorate alone is present or confirmed down, and no member renews a lease that the tables do not track.</summary>
     private bool AreOthersAccountedFor =>
@@ -108,13 +109,13 @@ public sealed partial class ReplicationNode
     }
 
     /// <summary>True if expiry confirmations are ignored, which is the case in a transitional view under protocol version 0. Later versions apply them there, because members that delivered them in the regular view may already have started resources, and the table must reflect that.</summary>
-    private bool IgnoresConfirmations => _isInTransition && _protocolVersion == 0;
+    private bool IgnoresConfirmations => _isInTransition && _protocolVersion < ProtocolFeatures.DurableLeaseExpiry;
 
     private bool OnPartitionConfirmation(NodeId sender)
     {
         if (!IsPrimary || IgnoresConfirmations || EarlierLeasesExpired || !_awaitingAnyConfirmation.Remove(sender) || _awaitingAnyConfirmation.Count > 0) return true;
         NextStep();
-        _hasChanged |= _protocolVersion > 0 && _small.Count > 0;
+        _hasChanged |= _protocolVersion >= ProtocolFeatures.DurableLeaseExpiry && _small.Count > 0;
         foreach (var table in _tables) table.OnIndefinitePartition(Position);
         return true;
     }
@@ -127,7 +128,7 @@ public sealed partial class ReplicationNode
         if (_awaitingExpiry.Count > 0) return true;
         (EarlierLeasesExpired, _isProvisional) = (true, false);
         NextStep();
-        _hasChanged |= _protocolVersion > 0 && _small.Count > 0;
+        _hasChanged |= _protocolVersion >= ProtocolFeatures.DurableLeaseExpiry && _small.Count > 0;
         foreach (var table in _tables) table.OnEarlierLeasesExpired(Position);
         return true;
     }

@@ -23,7 +23,7 @@ public sealed partial class ReplicationNode
     public bool IsReceivingSnapshot { get; private set; }
 
     /// <summary>True if an absent node can be quorate alone under the current or previous voting configuration.</summary>
-    private bool MayAbsentNodeBeQuorate => _quorum!.ProtocolVersion > 0 && !_quorum.QuorateAlone.All(_reports.ContainsKey);   // not null in a primary view
+    private bool MayAbsentNodeBeQuorate => _quorum!.ProtocolVersion >= ProtocolFeatures.AbsentNodeTracking && !_quorum.QuorateAlone.All(_reports.ContainsKey);   // not null in a primary view
 
     private bool IsInPrimaryView => IsPrimary || IsReceivingSnapshot;
 

@@ -207,10 +207,10 @@ public sealed partial class ReplicationNode
     private StateWriter BeginMessage(MessageKind kind, uint protocolVersion)
     {
         var writer = new StateWriter { ProtocolVersion = protocolVersion };
-        writer.Byte((byte)(_options.FirstKind + (byte)(protocolVersion > 0 ? kind + (byte)MessageKind.VersionedOffset : kind)));
+        writer.Byte((byte)(_options.FirstKind + (byte)(protocolVersion >= ProtocolFeatures.VersionedTables ? kind + (byte)MessageKind.VersionedOffset : kind)));
         writer.Ring(_view!.Id.Ring);   // not null: called only within a view
         writer.UInt32(_round);
-        if (protocolVersion > 0) writer.UInt32(protocolVersion);
+        if (protocolVersion >= ProtocolFeatures.VersionedTables) writer.UInt32(protocolVersion);
         return writer;
     }
 
@@ -271,7 +271,7 @@ public sealed partial class ReplicationNode
     /// <summary>Advances the log position. A fencing token has 22 bits for the step (32 in protocol version 0), so all members start a new era before the step overflows.</summary>
     private void NextStep()
     {
-        var isLast = Position.Step >= (_protocolVersion > 0 ? _options.StepsMax : uint.MaxValue);
+        var isLast = Position.Step >= (_protocolVersion >= ProtocolFeatures.BoundedEras ? _options.StepsMax : uint.MaxValue);
         Position = isLast ? new LogPosition(++_highestEra, 0) : Position with { Step = Position.Step + 1 };
         _hasNewEra |= isLast;
     }

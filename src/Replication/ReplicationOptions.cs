@@ -22,7 +22,7 @@ public sealed record ReplicationOptions
     public byte FirstKind { get; init; } = ResourceKinds;
 
     /// <summary>The highest protocol version that this node supports. It cannot read messages encoded for later versions.</summary>
-    public uint SupportedProtocolVersion { get; init; } = QuorumOptions.NewestRules;
+    public uint SupportedProtocolVersion { get; init; } = ProtocolVersions.Newest;
 
     /// <summary>The approximate size in bytes of each chunk of a large table's snapshot.</summary>
     public int SnapshotChunkBytes { get; init; }

@@ -41,7 +41,7 @@ internal sealed record ReplicationReport(ulong HighestEra, LogPosition Position,
         writer.UInt32(WitnessGrant);
         writer.Blob(State);
         writer.Blobs(Local);
-        if (ProtocolVersion == 0) return;
+        if (ProtocolVersion < ProtocolFeatures.VersionedTables) return;
         writer.UInt64(AnnouncedPosition.Era);
         writer.UInt64(AnnouncedPosition.Step);
         writer.Flag(IsProvisional);
@@ -56,7 +56,7 @@ internal sealed record ReplicationReport(ulong HighestEra, LogPosition Position,
         var grant = reader.UInt32();
         var state = reader.Blob().ToArray();
         var local = reader.Blobs();
-        var (announced, isProvisional) = reader.ProtocolVersion > 0 ? (new LogPosition(reader.UInt64(), reader.UInt64()), reader.Flag()) : default;
+        var (announced, isProvisional) = reader.ProtocolVersion >= ProtocolFeatures.VersionedTables ? (new LogPosition(reader.UInt64(), reader.UInt64()), reader.Flag()) : default;
         return reader.IsComplete && local.Length == tables ? new ReplicationReport(highest, position, isFromRecord, from, count, earlierLeasesExpired, mustConfirmExpiry, grant, state, local, announced, isProvisional || position == default, reader.ProtocolVersion) : null;
     }
 }

@@ -16,7 +16,7 @@ public sealed record TableRecord(LogPosition Position, IReadOnlyList<byte[]> Tab
         writer.UInt64(Position.Era);
         writer.UInt64(Position.Step);
         writer.Blobs(Tables);
-        if (ProtocolVersion > 0) writer.UInt32(ProtocolVersion);
+        if (ProtocolVersion >= ProtocolFeatures.VersionedTables) writer.UInt32(ProtocolVersion);
         return writer.ToArray();
     }
 
@@ -27,6 +27,6 @@ public sealed record TableRecord(LogPosition Position, IReadOnlyList<byte[]> Tab
         var record = new TableRecord(new LogPosition(reader.UInt64(), reader.UInt64()), reader.Blobs());
         if (reader.IsComplete) return record;
         record = record with { ProtocolVersion = reader.UInt32() };
-        return reader.IsComplete && record.ProtocolVersion > 0 ? record : null;
+        return reader.IsComplete && record.ProtocolVersion >= ProtocolFeatures.VersionedTables ? record : null;
     }
 }

@@ -1,5 +1,5 @@
 using Grpc.Core;
-using Membership.Daemon.Groups;
+using Membership.Requests;
 using Membership.V1;
 
 namespace Membership.Testing;

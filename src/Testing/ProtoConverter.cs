@@ -56,7 +56,7 @@ internal static class ProtoConverter
     }
 
     /// <summary>Formats the reason for a quorum state with node names instead of ids.</summary>
-    public static string Reason(QuorumState state) => QuorumMessageText.WithNames(state.Reason, Name);
+    public static string Reason(QuorumState state) => state.Explanation.Format(Name);
 
     private static Proto.ViewMember ViewMember(ViewMember member) =>
         new() { Node = member.Node.Value, Name = Name(member.Node), Boot = member.Incarnation.ToString("x16", CultureInfo.InvariantCulture) };

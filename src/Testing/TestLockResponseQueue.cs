@@ -1,5 +1,5 @@
 using System.Threading.Channels;
-using Membership.Daemon.Locks;
+using Membership.Requests;
 using Membership.V1;
 
 namespace Membership.Testing;

@@ -1,6 +1,6 @@
 using System.Threading.Channels;
-using Membership.Daemon.Locks;
 using Membership.Dlm;
+using Membership.Requests;
 using Membership.V1;
 
 namespace Membership.Testing;

@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Membership.Cpg;
-using Membership.Daemon.Groups;
 using Membership.Links;
+using Membership.Requests;
 using Membership.Totem;
 using Proto = Membership.V1;
 

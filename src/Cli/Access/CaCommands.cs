@@ -3,8 +3,8 @@ using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Membership.Daemon.Text;
 using Membership.Grpc.Tls;
+using Membership.Settings;
 
 namespace Membership.Cli.Access;
 

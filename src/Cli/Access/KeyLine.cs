@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using Membership.Daemon.Text;
+using Membership.Text;
 
 namespace Membership.Cli.Access;
 

@@ -20,12 +20,12 @@ internal static class ClusterChecks
         var state = !quorum.Quorate || spareVotes < critical ? CheckState.Critical
             : spareVotes < warning || missing.Count + stopping.Count > 0 ? CheckState.Warning
             : CheckState.Ok;
-        // The daemon's reason usually includes the vote count and the missing nodes already, so avoid repeating them.
-        var votes = $"{quorum.Votes} of {quorum.VotesExpected} votes, need {quorum.VotesNeeded}";
-        var reason = quorum.Reason.StartsWith(votes, StringComparison.Ordinal) ? quorum.Reason : quorum.Reason.Length > 0 ? $"{votes}: {quorum.Reason}" : votes;
-        var message = $"{(quorum.Quorate ? "quorate" : "not quorate")}, {reason}" +
-            (missing.TrueForAll(name => reason.Contains(name, StringComparison.Ordinal)) ? "" : $"; missing: {NameList.Format(missing)}") +
-            string.Concat(stopping.Select(static problem => $"; {problem.Text}"));
+        // The daemon's reason gives the vote count and names the missing voters. A missing node without votes is added here.
+        var reason = quorum.Reason.Length > 0 ? quorum.Reason : $"{quorum.Votes} of {quorum.VotesExpected} votes, need {quorum.VotesNeeded}";
+        var unnamed = quorum.Members.Where(member => !member.Present && (member.Votes == 0 || quorum.Reason.Length == 0)).Select(static member => member.Name).ToList();
+        var message = $"{(quorum.Quorate ? "quorate" : "not quorate")}, {reason}"
+            + (unnamed.Count == 0 ? "" : $"; missing: {NameList.Format(unnamed)}")
+            + string.Concat(stopping.Select(static problem => $"; {problem.Text}"));
         return new CheckResult("quorum", state, message,
             [("quorate", quorum.Quorate ? 1 : 0), ("votes", quorum.Votes), ("needed", quorum.VotesNeeded), ("expected", quorum.VotesExpected), ("spare", spareVotes), ("missing", missing.Count)],
             [

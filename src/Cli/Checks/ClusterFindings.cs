@@ -1,6 +1,6 @@
 using Membership.Cli.Configuration;
 using Membership.Cli.Problems;
-using Membership.Daemon.Text;
+using Membership.Text;
 using Membership.V1;
 
 namespace Membership.Cli.Checks;

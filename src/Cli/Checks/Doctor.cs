@@ -1,6 +1,6 @@
 using Membership.Cli.Configuration;
 using Membership.Client;
-using Membership.Daemon.Text;
+using Membership.Text;
 using Membership.V1;
 
 namespace Membership.Cli.Checks;

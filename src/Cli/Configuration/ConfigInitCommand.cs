@@ -5,8 +5,8 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.RegularExpressions;
 using Membership.Cli.Access;
-using Membership.Daemon.Configuration;
-using Membership.Daemon.Text;
+using Membership.Settings;
+using Membership.Text;
 
 namespace Membership.Cli.Configuration;
 

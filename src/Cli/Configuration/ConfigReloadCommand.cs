@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using Membership.Cli.Problems;
 using Membership.Client;
-using Membership.Daemon.Text;
+using Membership.Text;
 using Membership.V1;
 
 namespace Membership.Cli.Configuration;

@@ -1,11 +1,12 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
+using Membership.Linux;
 
 namespace Membership.Cli.Configuration;
 
 /// <summary>A text file that is replaced atomically, preserving its owner, mode, byte order mark and any symbolic link that points to it.</summary>
-internal sealed partial class EditedFile
+internal sealed class EditedFile
 {
     /// <summary>The size of the largest configuration file that the daemon accepts, in bytes.</summary>
     private const int BytesMax = 1024 * 1024;
@@ -84,7 +85,7 @@ internal sealed partial class EditedFile
         });
         stream.Write(bytes);
         var (owner, temporaryOwner) = (GetOwner(_resolvedPath), GetOwner(file));
-        if (owner != temporaryOwner && ChangeOwner(file, owner.User, owner.Group) != 0)
+        if (owner != temporaryOwner && FileCalls.ChangeOwner(file, owner.User, owner.Group) != 0)
             throw new UnauthorizedAccessException($"it is owned by user {owner.User} and group {owner.Group}, and only root can preserve that ownership");
         File.SetUnixFileMode(stream.SafeFileHandle, File.GetUnixFileMode(_resolvedPath));
         stream.Flush(flushToDisk: true);
@@ -103,14 +104,8 @@ internal sealed partial class EditedFile
         const int AtCurrentDirectory = -100;
         const uint UserAndGroup = 0x18;
         Span<byte> buffer = stackalloc byte[256];   // struct statx has the same layout on every architecture. uid and gid follow mask, blksize, attributes and nlink.
-        return Statx(AtCurrentDirectory, file, 0, UserAndGroup, buffer) == 0
+        return FileCalls.Statx(AtCurrentDirectory, file, 0, UserAndGroup, buffer) == 0
             ? (BitConverter.ToUInt32(buffer[20..]), BitConverter.ToUInt32(buffer[24..]))
             : throw new IOException(Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError()));
     }
-
-    [LibraryImport("libc", EntryPoint = "statx", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Statx(int directory, string file, int flags, uint mask, Span<byte> buffer);
-
-    [LibraryImport("libc", EntryPoint = "chown", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int ChangeOwner(string file, uint user, uint group);
 }

@@ -1,5 +1,5 @@
 using System.Net;
-using Membership.Daemon.Text;
+using Membership.Text;
 
 namespace Membership.Cli.Configuration;
 

@@ -1,4 +1,4 @@
-using Membership.Daemon.Configuration;
+using Membership.Settings;
 using Membership.V1;
 
 namespace Membership.Cli.Configuration;

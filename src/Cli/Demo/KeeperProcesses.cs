@@ -1,7 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
-using Membership.Keeper.Processes;
+using Membership.Linux;
 
 namespace Membership.Cli.Demo;
 

@@ -118,7 +118,7 @@ internal static class GroupCommands
             {
                 return await daemon.JoinAsync(group, options, token);
             }
-            catch (MembershipException refused) when (refused is { Word: { } errorCode, InnerException: null })
+            catch (MembershipException refused) when (refused is { ErrorCode: { } errorCode, InnerException: null })
             {
                 var detail = refused.Detail.TrimEnd('.');
                 throw new CliException(ErrorCatalogue.GroupRefused, refused, ("group", group), ("detail", errorCode.Length > 0 ? $"{detail} ({errorCode})" : detail));

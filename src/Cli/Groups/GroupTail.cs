@@ -30,7 +30,7 @@ internal sealed class GroupTail(CommandContext context, MembershipClient daemon,
             await stream.WriteToAsync(lines, response => Write(writer, response, request), cancellationToken);
             return ExitCode.Ok;
         }
-        catch (CliException ended) when (ended.InnerException is MembershipException { Word: SlowWatcherErrorCode } cut)
+        catch (CliException ended) when (ended.InnerException is MembershipException { ErrorCode: SlowWatcherErrorCode } cut)
         {
             var error = ReportDisconnect(writer, new Cut { Resume = _position, Reason = cut.Detail }); // The daemon's disconnect notice did not arrive, so build one here.
             await lines.FlushAsync(CancellationToken.None);

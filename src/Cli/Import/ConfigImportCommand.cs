@@ -3,8 +3,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
 using Membership.Cli.Configuration;
-using Membership.Daemon.Configuration;
-using Membership.Daemon.Text;
+using Membership.Settings;
+using Membership.Text;
 
 namespace Membership.Cli.Import;
 

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 using Membership.Cli.Configuration;
-using Membership.Daemon.Configuration;
+using Membership.Settings;
 
 namespace Membership.Cli.Import;
 

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Membership.Daemon.Configuration;
+using Membership.Settings;
 
 namespace Membership.Cli.Import;
 

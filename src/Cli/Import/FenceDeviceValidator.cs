@@ -1,11 +1,10 @@
+using Membership.Settings;
+
 namespace Membership.Cli.Import;
 
 /// <summary>Validates the imported fence devices across all nodes, regardless of the product they were imported from.</summary>
 internal static class FenceDeviceValidator
 {
-    /// <summary>The maximum number of fencing levels per node, and of devices per level.</summary>
-    private const int DevicesMax = 8;
-
     /// <summary>The parameters that, together with the address and plug, identify the host that a device controls.</summary>
     private static readonly string[] Selectors =
     [
@@ -32,9 +31,9 @@ internal static class FenceDeviceValidator
             if (node.Fence.Count == 0)
                 notes.Add(ImportNote.At(at, NoteKind.Decision, $"node {node.Name}: has no fence device. Add a fence: entry for it. "
                     + "Otherwise, if it fails, its exclusive resources stay blocked until you run mbr node confirm-down NAME"));
-            else if (node.Fence.Count > DevicesMax || node.Fence.Any(static level => level.Count > DevicesMax))
+            else if (node.Fence.Count > ConfigurationLimits.FenceDevicesMax || node.Fence.Any(static level => level.Count > ConfigurationLimits.FenceDevicesMax))
                 notes.Add(ImportNote.At(at, NoteKind.Mistake,
-                    $"node {node.Name}: has more than {DevicesMax} fencing levels, or more than {DevicesMax} devices in one level; "
+                    $"node {node.Name}: has more than {ConfigurationLimits.FenceDevicesMax} fencing levels, or more than {ConfigurationLimits.FenceDevicesMax} devices in one level; "
                     + "restrict each device to the nodes that it can fence"));
             else if (node.Fence.SelectMany(static level => level.Select(static device => device.Agent).Distinct())
                 .CountBy(static agent => agent)

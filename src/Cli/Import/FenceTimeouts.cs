@@ -1,16 +1,12 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Membership.Settings;
 
 namespace Membership.Cli.Import;
 
 /// <summary>Converts the timeouts and delays of an imported fence device to <c>off_within</c> and <c>fencing.delay</c>.</summary>
 internal static partial class FenceTimeouts
 {
-    private static readonly TimeSpan OffWithinDefault = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan OffWithinMax = TimeSpan.FromMinutes(10);
-    private static readonly TimeSpan DelayDefault = TimeSpan.FromSeconds(12);
-    private static readonly TimeSpan DelayMax = TimeSpan.FromHours(1);
-
     /// <summary>Pacemaker's default <c>stonith-timeout</c>.</summary>
     private static readonly TimeSpan PacemakerTimeout = TimeSpan.FromSeconds(60);
 
@@ -35,17 +31,17 @@ internal static partial class FenceTimeouts
         var fencing = deviceTimeout ?? clusterTimeout ?? (CloudAgents.Contains(agent) ? PacemakerTimeout : null);
         // A quarter of off_within is reserved for the status call that confirms the result.
         var needed = Math.Ceiling(Math.Max(
-            OffWithinDefault.TotalSeconds + (waits * 4 / 3), Math.Max(fencing?.TotalSeconds ?? 0, actionTimeout?.TotalSeconds ?? 0)));
-        if (needed <= OffWithinDefault.TotalSeconds)
+            ConfigurationLimits.OffWithinDefault.TotalSeconds + (waits * 4 / 3), Math.Max(fencing?.TotalSeconds ?? 0, actionTimeout?.TotalSeconds ?? 0)));
+        if (needed <= ConfigurationLimits.OffWithinDefault.TotalSeconds)
         {
             report(NoteKind.Difference,
                 "off_within keeps its default of 10s, which must cover the power-off and the status check; raise it if mbr fence test NODE is slow");
             return null;
         }
-        if (needed > OffWithinMax.TotalSeconds)
+        if (needed > ConfigurationLimits.OffWithinMax.TotalSeconds)
             report(NoteKind.Decision,
-                $"the device's timeouts add up to {needed}s, but off_within is limited to {Format(OffWithinMax)}; check that this is enough");
-        var offWithin = TimeSpan.FromSeconds(Math.Min(needed, OffWithinMax.TotalSeconds));
+                $"the device's timeouts add up to {needed}s, but off_within is limited to {Format(ConfigurationLimits.OffWithinMax)}; check that this is enough");
+        var offWithin = TimeSpan.FromSeconds(Math.Min(needed, ConfigurationLimits.OffWithinMax.TotalSeconds));
         report(NoteKind.Difference,
             $"the device's timeouts become off_within: {Format(offWithin)}. In a two-node cluster, a failover can take twice that long "
             + "because the surviving node waits its turn to fence (fencing.delay). Lower it to what the device needs");
@@ -71,15 +67,15 @@ internal static partial class FenceTimeouts
         if (configuration.Nodes.Count != 2)
             return null;
         var powerOffSeconds = configuration.Nodes.Max(static node =>
-            node.Fence.Sum(static level => level.Max(static device => (device.OffWithin ?? OffWithinDefault).TotalSeconds)));
-        if (delay <= DelayDefault || delay.TotalSeconds <= powerOffSeconds)
+            node.Fence.Sum(static level => level.Max(static device => (device.OffWithin ?? ConfigurationLimits.OffWithinDefault).TotalSeconds)));
+        if (delay <= ConfigurationLimits.FencingDelayDefault || delay.TotalSeconds <= powerOffSeconds)
             return null;
         // The daemon rejects a delay shorter than off_within plus the partition detection time. Without a token setting, the lan profile applies.
         var token = configuration.TokenMs ?? 1000;
         var minimumDelay = powerOffSeconds + ((token + (configuration.ConsensusMs ?? token * 1.2)) / 1000);
-        return minimumDelay > DelayMax.TotalSeconds
+        return minimumDelay > ConfigurationLimits.FencingDelayMax.TotalSeconds
             ? null
-            : TimeSpan.FromSeconds(Math.Ceiling(Math.Clamp(delay.TotalSeconds, minimumDelay, DelayMax.TotalSeconds)));
+            : TimeSpan.FromSeconds(Math.Ceiling(Math.Clamp(delay.TotalSeconds, minimumDelay, ConfigurationLimits.FencingDelayMax.TotalSeconds)));
     }
 
     /// <summary>Parses the settings as Pacemaker durations and returns the longest, or null if there is none.</summary>

@@ -1,25 +1,11 @@
 using System.Globalization;
-using Membership.Daemon.Text;
+using Membership.Settings;
 
 namespace Membership.Cli.Import;
 
 /// <summary>The daemon's limits and validation rules, applied during import so that the generated configuration is valid.</summary>
 internal static class ImportRules
 {
-    /// <summary>The maximum number of resources in a cluster.</summary>
-    public const int ResourcesMax = 500;
-
-    /// <summary>The maximum number of probes (health checks) per resource.</summary>
-    public const int ProbesMax = 16;
-
-    /// <summary>The minimum token timeout, in milliseconds.</summary>
-    public const int TokenMinMs = 50;
-
-    /// <summary>The maximum token timeout, in milliseconds.</summary>
-    public const int TokenMaxMs = 60_000;
-
-    private const int InterfaceNameMax = 15;
-
     /// <summary>Converts text to a valid resource name by replacing each invalid character with a dash.</summary>
     /// <param name="text">The name in the imported files.</param>
     /// <param name="fallback">The name to use if the text is empty.</param>
@@ -57,7 +43,7 @@ internal static class ImportRules
 
     /// <summary>Returns whether the text is a valid network interface name.</summary>
     public static bool IsValidInterfaceName(string name) =>
-        name.Length is >= 1 and <= InterfaceNameMax && name is not ("." or "..") && name.All(static letter => char.IsAscii(letter) && !char.IsControl(letter) && letter is not (' ' or '/' or ':'));
+        name.Length is >= 1 and <= ConfigurationLimits.InterfaceNameMax && name is not ("." or "..") && name.All(static letter => char.IsAscii(letter) && !char.IsControl(letter) && letter is not (' ' or '/' or ':'));
 
     /// <summary>Returns whether the text has the form of an absolute path to a program.</summary>
     public static bool IsAbsoluteProgramPath(string path) => path.Length > 1 && path[0] == '/' && path[^1] != '/';

@@ -1,5 +1,5 @@
 using Membership.Cli.Configuration;
-using Membership.Daemon.Configuration;
+using Membership.Settings;
 
 namespace Membership.Cli.Import;
 

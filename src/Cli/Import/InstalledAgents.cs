@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Xml;
 using System.Xml.Linq;
-using Membership.Daemon.Configuration;
+using Membership.Settings;
 
 namespace Membership.Cli.Import;
 

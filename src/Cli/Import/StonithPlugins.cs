@@ -1,4 +1,4 @@
-using Membership.Daemon.Configuration;
+using Membership.Settings;
 
 namespace Membership.Cli.Import;
 

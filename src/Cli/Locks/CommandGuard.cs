@@ -2,14 +2,13 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
-using Membership.Keeper.Commands;
-using Membership.Keeper.Processes;
+using Membership.Linux;
 
 namespace Membership.Cli.Locks;
 
 /// <summary>The guard process of <c>mbr lock run</c>. Starts the command, and kills it with all its descendants if <c>mbr</c> does not confirm in time that the lock is still held.</summary>
 /// <remarks>The guard holds copies of the daemon connections of <c>mbr</c> (see <see cref="GuardConnection"/>). If <c>mbr</c> is killed, the lock is therefore released only when the guard exits, which is after the command has ended.</remarks>
-internal sealed partial class CommandGuard
+internal sealed class CommandGuard
 {
     /// <summary>The hidden subcommand with which <c>mbr</c> starts the guard. Its argument is a file descriptor number.</summary>
     public const string CommandName = "lock-guard";
@@ -57,7 +56,7 @@ internal sealed partial class CommandGuard
 
         // Start a new session, so that terminal signals reach only the command and mbr. A new process group in the same session is not enough: the command's
         // parent would keep the command's group from being orphaned, and when the command exits, a stopped mbr and its shell would receive SIGHUP.
-        _ = NewSession();
+        _ = ProcessCalls.StartSession();
         var ignored = IgnoredSignals.Select(static signal => PosixSignalRegistration.Create(signal, static context => context.Cancel = true)).ToList();
         var outcome = new CommandGuard(link, deadline, process).Supervise();
         group?.Remove();
@@ -111,7 +110,4 @@ internal sealed partial class CommandGuard
         program.Contains('/', StringComparison.Ordinal)
             ? File.Exists(program)
             : (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':').Any(folder => File.Exists(Path.Combine(folder, program)));
-
-    [LibraryImport("libc", EntryPoint = "setsid")]
-    private static partial int NewSession();
 }

@@ -1,11 +1,9 @@
-using System.Runtime.InteropServices;
-using Membership.Keeper;
-using Membership.Keeper.Processes;
+using Membership.Linux;
 
 namespace Membership.Cli.Locks;
 
 /// <summary>Tracks and terminates all descendants of this process, including orphans and those in other sessions. The kernel reparents orphans to this process because it is a subreaper.</summary>
-internal static unsafe partial class DescendantProcesses
+internal static unsafe class DescendantProcesses
 {
     private const int WaitExited = 4;
     private const int WaitNoReap = 0x01000000;
@@ -20,7 +18,7 @@ internal static unsafe partial class DescendantProcesses
     /// <exception cref="IOException">The kernel is older than Linux 3.4.</exception>
     public static void BecomeSubreaper()
     {
-        if (!Posix.TryBecomeSubreaper()) throw new IOException($"cannot track child processes, because the kernel refused to make this process a subreaper: {Posix.Describe(Posix.Errno)}");
+        if (!ProcessCalls.TryBecomeSubreaper()) throw new IOException($"cannot track child processes, because the kernel refused to make this process a subreaper: {Libc.Describe(Libc.Errno)}");
     }
 
     /// <summary>Reaps the children that have exited. Returns false if the kernel reports that no children remain.</summary>
@@ -31,10 +29,10 @@ internal static unsafe partial class DescendantProcesses
         while (true)
         {
             *(int*)(info + SignalInfoProcessOffset) = 0;
-            if (WaitId(0, 0, info, WaitExited | WaitNoReap | WaitNoHang) != 0) return Posix.Errno != Posix.Echild;
+            if (ProcessCalls.WaitId(0, 0, info, WaitExited | WaitNoReap | WaitNoHang) != 0) return Libc.Errno != Libc.Echild;
             var exitedId = *(int*)(info + SignalInfoProcessOffset);
             if (exitedId == 0 || exitedId == except) return true;
-            _ = Posix.Reap(exitedId);
+            _ = ProcessCalls.Reap(exitedId);
         }
     }
 
@@ -47,8 +45,8 @@ internal static unsafe partial class DescendantProcesses
         var pause = InitialPollInterval;
         while (ReapAndCheckRemaining(except))
         {
-            if (shouldKill()) SignalAll(Posix.SignalKill);
-            else if (sendSigterm) SignalAll(Posix.SignalTerminate);
+            if (shouldKill()) SignalAll(ProcessCalls.SignalKill);
+            else if (sendSigterm) SignalAll(ProcessCalls.SignalTerminate);
             sendSigterm = false;
             Thread.Sleep(pause);
             pause = pause * 2 < MaxPollInterval ? pause * 2 : MaxPollInterval;
@@ -60,10 +58,10 @@ internal static unsafe partial class DescendantProcesses
     {
         foreach (var process in EnumerateRunning())
         {
-            var descriptor = Posix.OpenProcess(process.Id);
+            var descriptor = ProcessCalls.OpenProcess(process.Id);
             if (descriptor < 0) continue;
-            if (ProcessEntry.Read(process.Id)?.Key == process) Posix.Signal(descriptor, signal);
-            _ = Posix.Close(descriptor);
+            if (ProcessEntry.Read(process.Id)?.Key == process) ProcessCalls.Signal(descriptor, signal);
+            _ = Libc.Close(descriptor);
         }
     }
 
@@ -80,7 +78,4 @@ internal static unsafe partial class DescendantProcesses
             }
         }
     }
-
-    [LibraryImport("libc", EntryPoint = "waitid", SetLastError = true)]
-    private static partial int WaitId(int kind, int id, byte* info, int options);
 }

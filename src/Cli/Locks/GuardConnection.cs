@@ -1,16 +1,14 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net.Sockets;
-using System.Runtime.InteropServices;
-using Membership.Keeper;
-using Membership.Keeper.Commands;
+using Membership.Linux;
 using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Cli.Locks;
 
 /// <summary>A request to the guard process to run a command under a lock.</summary>
 /// <param name="Lock">The name of the lock.</param>
-/// <param name="ControlGroupPath">The directory of the command's <see cref="Keeper.Processes.ControlGroup"/>, or null if it has none.</param>
+/// <param name="ControlGroupPath">The directory of the command's <see cref="ControlGroup"/>, or null if it has none.</param>
 /// <param name="CommandLine">The program and its arguments.</param>
 internal sealed record GuardRequest(string Lock, ulong FencingToken, string? ControlGroupPath, IReadOnlyList<string> CommandLine);
 
@@ -25,7 +23,7 @@ internal sealed record CommandOutcome(int ExitCode, bool DeadlineExpired = false
 /// <c>mbr</c> sends the descriptors of the shared deadline and of its connections, then the command, and optionally a termination request later. The guard replies with the outcome.
 /// While the guard holds these connections open, the daemon does not release the lock even if <c>mbr</c> dies.
 /// </remarks>
-internal sealed unsafe partial class GuardConnection : IDisposable
+internal sealed unsafe class GuardConnection : IDisposable
 {
     private const int UnixFamily = 1;
     private const int StreamSocket = 1;
@@ -39,7 +37,7 @@ internal sealed unsafe partial class GuardConnection : IDisposable
     /// <param name="descriptor">The file descriptor of one end of the connection. It is closed when this object is disposed.</param>
     public GuardConnection(int descriptor)
     {
-        Posix.SetCloseOnExec(descriptor);
+        FileCalls.SetCloseOnExec(descriptor);
         _socket = new Socket(new SafeSocketHandle(descriptor, ownsHandle: true));
         var stream = new NetworkStream(_socket);
         (_reader, _writer) = (new BinaryReader(stream), new BinaryWriter(stream));
@@ -60,21 +58,21 @@ internal sealed unsafe partial class GuardConnection : IDisposable
     public static GuardConnection Start(string program)
     {
         var ends = stackalloc int[2];
-        if (SocketPair(UnixFamily, StreamSocket, 0, ends) != 0) throw new IOException($"cannot create a socket pair for the lock guard process: {Posix.Describe(Posix.Errno)}");
-        Posix.SetCloseOnExec(ends[0]);
+        if (Libc.SocketPair(UnixFamily, StreamSocket, 0, ends) != 0) throw new IOException($"cannot create a socket pair for the lock guard process: {Libc.Describe(Libc.Errno)}");
+        FileCalls.SetCloseOnExec(ends[0]);
         try
         {
             using var process = Process.Start(new ProcessStartInfo(program, [CommandGuard.CommandName, ends[1].ToString(CultureInfo.InvariantCulture)]) { UseShellExecute = false })!;   // Null only with UseShellExecute.
-            return new GuardConnection(ends[0]) { ProcessId = process.Id, ProcessDescriptor = Posix.OpenProcess(process.Id) };
+            return new GuardConnection(ends[0]) { ProcessId = process.Id, ProcessDescriptor = ProcessCalls.OpenProcess(process.Id) };
         }
         catch
         {
-            _ = Posix.Close(ends[0]);
+            _ = Libc.Close(ends[0]);
             throw;
         }
         finally
         {
-            _ = Posix.Close(ends[1]);
+            _ = Libc.Close(ends[1]);
         }
     }
 
@@ -106,7 +104,7 @@ internal sealed unsafe partial class GuardConnection : IDisposable
     /// <summary>Sends SIGCONT to the guard. If the guard was stopped and never resumed, it could not kill the command when needed.</summary>
     public void ResumeGuard()
     {
-        if (ProcessDescriptor >= 0) Posix.Signal(ProcessDescriptor, SignalContinue);
+        if (ProcessDescriptor >= 0) ProcessCalls.Signal(ProcessDescriptor, SignalContinue);
     }
 
     /// <summary>Asks the guard to send SIGTERM to the command. Has no effect if the command has already exited.</summary>
@@ -184,9 +182,6 @@ internal sealed unsafe partial class GuardConnection : IDisposable
     public void Dispose()
     {
         _socket.Dispose();
-        if (ProcessDescriptor >= 0) _ = Posix.Close(ProcessDescriptor);
+        if (ProcessDescriptor >= 0) _ = Libc.Close(ProcessDescriptor);
     }
-
-    [LibraryImport("libc", EntryPoint = "socketpair", SetLastError = true)]
-    private static partial int SocketPair(int domain, int type, int protocol, int* ends);
 }

@@ -1,8 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
 using Membership.Grpc.Unix;
-using Membership.Keeper.Commands;
-using Membership.Keeper.Processes;
+using Membership.Linux;
 
 namespace Membership.Cli.Locks;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Membership.Client;
-using Membership.Keeper.Commands;
-using Membership.Keeper.Processes;
+using Membership.Linux;
 
 namespace Membership.Cli.Locks;
 

@@ -1,5 +1,5 @@
 using System.Net;
-using Membership.Daemon.Configuration;
+using Membership.Settings;
 
 namespace Membership.Cli.Run;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Membership.Keeper;
+using Membership.Linux;
 
 namespace Membership.Cli.Run;
 
@@ -9,6 +9,6 @@ internal static class ProcessSignal
     /// <summary>Sends SIGTERM to a process unless it has exited. A failure, such as missing permission to signal <c>sudo</c>, is ignored because the caller waits for the exit anyway.</summary>
     public static void Terminate(Process process)
     {
-        if (!process.HasExited) _ = Posix.Kill(process.Id, Posix.SignalTerminate);
+        if (!process.HasExited) _ = ProcessCalls.Kill(process.Id, ProcessCalls.SignalTerminate);
     }
 }

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Completions;
 using System.CommandLine.Parsing;
-using Membership.Daemon.Text;
+using Membership.Text;
 
 namespace Membership.Cli.Run;
 

@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Membership.Keeper;
+using Membership.Linux;
 
 namespace Membership.Cli.Text;
 
@@ -42,11 +42,11 @@ internal sealed unsafe class StandardOutput : Stream
         {
             for (var done = 0; done < buffer.Length;)
             {
-                var written = Posix.Write(Descriptor, bytes + done, (nuint)(buffer.Length - done));
+                var written = Libc.Write(Descriptor, bytes + done, (nuint)(buffer.Length - done));
                 if (written >= 0) done += (int)written;
-                else if (Posix.Errno == WouldBlock) WaitUntilWritable();
-                else if (Posix.Errno == BrokenPipe) throw new BrokenPipeException();
-                else if (Posix.Errno != Posix.Eintr) throw new IOException(Marshal.GetPInvokeErrorMessage(Posix.Errno));
+                else if (Libc.Errno == WouldBlock) WaitUntilWritable();
+                else if (Libc.Errno == BrokenPipe) throw new BrokenPipeException();
+                else if (Libc.Errno != Libc.Eintr) throw new IOException(Marshal.GetPInvokeErrorMessage(Libc.Errno));
             }
         }
     }
@@ -60,8 +60,8 @@ internal sealed unsafe class StandardOutput : Stream
     // Waits until the descriptor is writable. Needed when another process that shares the terminal or pipe has made it non-blocking.
     private static void WaitUntilWritable()
     {
-        var wait = new Posix.PollEntry { Descriptor = Descriptor, Events = PollOut };
-        _ = Posix.Poll(&wait, 1, -1); // Ignore the result; the next write reports any error.
+        var wait = new Libc.PollEntry { Descriptor = Descriptor, Events = PollOut };
+        _ = Libc.Poll(&wait, 1, -1); // Ignore the result; the next write reports any error.
     }
 }
 

@@ -4,8 +4,8 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 using Membership.Client;
-using Membership.Daemon.Web;
 using Membership.V1;
+using Membership.Web;
 
 namespace Membership.Cli.Web;
 

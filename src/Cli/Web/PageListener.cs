@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Membership.Daemon.Telemetry;
+using Membership.Web;
 
 namespace Membership.Cli.Web;
 

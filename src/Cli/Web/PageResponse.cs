@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text;
-using Membership.Daemon.Web;
+using Membership.Web;
 
 namespace Membership.Cli.Web;
 

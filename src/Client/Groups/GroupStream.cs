@@ -121,7 +121,7 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
     {
         lock (_gate)
         {
-            if (_groups.TryGetValue(handle, out var group)) group.End(new MembershipException(reason, $"Group {group.Name}: {refused.Message}") { Word = refused.Reason, Detail = refused.Message });
+            if (_groups.TryGetValue(handle, out var group)) group.End(new MembershipException(reason, $"Group {group.Name}: {refused.Message}") { ErrorCode = refused.Reason, Detail = refused.Message });
         }
     }
 

@@ -38,7 +38,7 @@ internal sealed class MembershipHealth(MembershipClient client, IOptions<Members
     }
 
     // Health check loggers write the exception with all inner stack traces on every poll, so keep only the message and the reason.
-    private static MembershipException WithoutStackTrace(MembershipException failure) => new(failure.Reason, failure.Message) { Word = failure.Word, Metadata = failure.Metadata };
+    private static MembershipException WithoutStackTrace(MembershipException failure) => new(failure.Reason, failure.Message) { ErrorCode = failure.ErrorCode, Metadata = failure.Metadata };
 
     private TimeSpan TrackDuration(ref long? since, bool isFailing)
     {

@@ -200,7 +200,7 @@ public sealed class LockClient : IAsyncDisposable
     }
 
     internal static MembershipException CreateRejectionException(string names, LockRefused refused) =>
-        new(refused.Reason == LockRefusal.Limit ? MembershipReason.LimitReached : MembershipReason.NotPossibleNow, $"Acquiring {names}: {refused.Message}.") { Word = refused.Reason == LockRefusal.Deadlock ? DaemonErrorCodes.LockDeadlock : null };
+        new(refused.Reason == LockRefusal.Limit ? MembershipReason.LimitReached : MembershipReason.NotPossibleNow, $"Acquiring {names}: {refused.Message}.") { ErrorCode = refused.Reason == LockRefusal.Deadlock ? DaemonErrorCodes.LockDeadlock : null };
 
     private static LockRequestSpec CreateSlotSpec(string name, int slots)
     {
@@ -239,7 +239,7 @@ public sealed class LockClient : IAsyncDisposable
                 throw CreateRejectionException(FormatNames(specs), refused);
             }
 
-            if (session.Failure is not { } failure || failure.Word == DaemonErrorCodes.LocksLost) continue;   // Repeat the request on a new session.
+            if (session.Failure is not { } failure || failure.ErrorCode == DaemonErrorCodes.LocksLost) continue;   // Repeat the request on a new session.
             _daemons.SkipFailed(session.InitialDaemonIndex);
             if (session.HasGivenUp) throw failure;
             if (!session.WasConnected && ++unreached < _daemons.Count) continue;   // Try the next daemon without a delay.

@@ -249,7 +249,7 @@ internal sealed partial class LockSession : IAsyncDisposable
             if (call != _call) return;
         }
 
-        if (failure.Word == DaemonErrorCodes.LocksLost || ShouldGiveUp(failure) || !TryMigrate()) Terminate(failure);
+        if (failure.ErrorCode == DaemonErrorCodes.LocksLost || ShouldGiveUp(failure) || !TryMigrate()) Terminate(failure);
     }
 
     /// <summary>Returns the time until the next lease renewal: zero if it is due now, or infinite if no lease is needed.</summary>

@@ -18,13 +18,16 @@ internal sealed class AccessControl
     private readonly MethodTable _methods;
     private readonly AuditLog _audit;
     private readonly string _configurationFile;
+    private readonly Action<CompletedCall>? _onChangeCompleted;
     private readonly ConcurrentDictionary<ServerCallContext, RunningCall> _running = new(ReferenceEqualityComparer.Instance);
     private volatile RoleAssignments _roles;
     private long _denied;
 
-    public AccessControl(MethodTable methods, RoleAssignments roles, AuditLog audit, string configurationFile)
+    /// <param name="onChangeCompleted">Called after each state-changing call, whether or not it succeeded.</param>
+    public AccessControl(MethodTable methods, RoleAssignments roles, AuditLog audit, string configurationFile, Action<CompletedCall>? onChangeCompleted = null)
     {
         (_methods, _roles, _audit, _configurationFile) = (methods, roles, audit, configurationFile);
+        _onChangeCompleted = onChangeCompleted;
     }
 
     /// <summary>The number of calls denied since the daemon started.</summary>
@@ -60,9 +63,6 @@ internal sealed class AccessControl
         return response;
     }
 
-    /// <summary>Called after each state-changing call with the caller, the method, the arguments and the outcome.</summary>
-    public Action<string, string, string, string> MutationCompleted { get; set; } = static (_, _, _, _) => { };
-
     private Status? Authorize(ServerCallContext context)
     {
         var caller = Caller.From(context);
@@ -89,6 +89,7 @@ internal sealed class AccessControl
     {
         if (!_running.TryGetValue(context, out var call) || !call.Method.Mutates) return;
         call.Arguments = AuditLog.FormatArguments(request);
+        call.Request = request;
         call.IsDryRun = request is ReloadRequest { Apply: false };
     }
 
@@ -97,7 +98,9 @@ internal sealed class AccessControl
         if (!_running.TryRemove(context, out var call) || !call.Method.Mutates || call.IsDryRun) return;
         var outcome = AuditLog.FormatOutcome(status);
         _audit.LogCall(call.Caller.Identity, RoleText.Format(call.Role), call.Method.Name, call.Arguments, outcome);
-        MutationCompleted(call.Caller.Identity, call.Method.Name, call.Arguments, outcome);
+        var user = call.Caller is Caller.Process process ? _roles.Accounts.GetUserName(process.Peer.UserId) : call.Caller.Identity;
+        var error = status.StatusCode == StatusCode.OK ? null : outcome;
+        _onChangeCompleted?.Invoke(new CompletedCall(user, call.Caller.Identity, call.Method.Name, call.Request, error));
     }
 
     private RichError? CheckPermission(RoleAssignments roles, Caller caller, MethodAccess? method, string name, out Role role)
@@ -128,6 +131,8 @@ internal sealed class AccessControl
     private sealed record RunningCall(Caller Caller, Role Role, MethodAccess Method)
     {
         public string Arguments { get; set; } = "";
+
+        public object? Request { get; set; }
 
         /// <summary>True for a dry run: the method can change state, but this request does not ask it to.</summary>
         public bool IsDryRun { get; set; }

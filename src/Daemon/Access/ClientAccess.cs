@@ -35,11 +35,11 @@ internal sealed class ClientAccess : IDaemonModule
     private readonly TlsListener? _tls;
     private long? _lastExpiryWarning;
 
-    private ClientAccess(ClusterConfiguration configuration, string socket, (IPEndPoint At, IPNetwork? Awaited)? tcp, TlsCredentials? credentials, ILogger logger, DaemonCounters counters, TimeProvider time)
+    private ClientAccess(ClusterConfiguration configuration, string socket, (IPEndPoint At, IPNetwork? Awaited)? tcp, TlsCredentials? credentials, ILogger logger, DaemonCounters counters, TimeProvider time, Action<CompletedCall>? onChangeCompleted)
     {
         (_configuration, _socket, _fastPathSocket, _credentials, _logger, _time) = (configuration, socket, socket + FastPathListener.Suffix, credentials, logger, time);
         _audit = new AuditLog(logger, _time, counters);
-        Control = new AccessControl(MethodTable.Read(), ReadRoles(configuration.Api), _audit, configuration.File);
+        Control = new AccessControl(MethodTable.Read(), ReadRoles(configuration.Api), _audit, configuration.File, onChangeCompleted);
         if (tcp is not { } endpoint || credentials is null) return;
         _tls = new TlsListener(endpoint.At, credentials) { Refused = _audit.LogRejectedConnection, Within = endpoint.Awaited };
         credentials.Changed += identity => AccessLog.CertificateReloaded(_logger, identity.Certificate.Subject, FormatDate(identity.ExpiresAt));
@@ -59,10 +59,11 @@ internal sealed class ClientAccess : IDaemonModule
     /// <param name="logger">The logger, which also receives the audit log.</param>
     /// <param name="counters">Counts denied calls and dropped audit log lines.</param>
     /// <param name="time">The clock for flushing the audit log, polling the certificate files and checking their expiry.</param>
+    /// <param name="onChangeCompleted">Called after each state-changing call.</param>
     /// <exception cref="StartException">Exit code 78: a certificate cannot be used. Exit code 74: the socket path cannot be used.</exception>
-    public static ClientAccess Open(ClusterConfiguration configuration, NodeConfiguration self, string socket, ILogger logger, DaemonCounters counters, TimeProvider time)
+    public static ClientAccess Open(ClusterConfiguration configuration, NodeConfiguration self, string socket, ILogger logger, DaemonCounters counters, TimeProvider time, Action<CompletedCall>? onChangeCompleted = null)
     {
-        var access = Create(configuration, self, socket, logger, counters, time);
+        var access = Create(configuration, self, socket, logger, counters, time, onChangeCompleted);
         ApiSocket.Prepare(socket, access.Control.Roles.AllowsOtherUsers);
         access.CheckDirectory();
         return access;
@@ -148,13 +149,13 @@ internal sealed class ClientAccess : IDaemonModule
         _audit.FlushAll();
     }
 
-    private static ClientAccess Create(ClusterConfiguration configuration, NodeConfiguration self, string socket, ILogger logger, DaemonCounters counters, TimeProvider time)
+    private static ClientAccess Create(ClusterConfiguration configuration, NodeConfiguration self, string socket, ILogger logger, DaemonCounters counters, TimeProvider time, Action<CompletedCall>? onChangeCompleted)
     {
-        if (configuration.Api.Tcp is not { } tcp) return new ClientAccess(configuration, socket, null, null, logger, counters, time);
+        if (configuration.Api.Tcp is not { } tcp) return new ClientAccess(configuration, socket, null, null, logger, counters, time, onChangeCompleted);
         var endpoint = TcpListenAddress.Resolve(tcp, self.Links.Select(link => link.Address), TcpListenAddress.GetHostAddresses());
         try
         {
-            return new ClientAccess(configuration, socket, endpoint, TlsCredentials.Load(configuration.Api.Tls), logger, counters, time);
+            return new ClientAccess(configuration, socket, endpoint, TlsCredentials.Load(configuration.Api.Tls), logger, counters, time, onChangeCompleted);
         }
         catch (TlsFileException error)
         {

@@ -1,4 +1,5 @@
 using System.Xml;
+using Membership.Settings;
 
 namespace Membership.Daemon.Configuration;
 

@@ -4,6 +4,7 @@ using Membership.Failover;
 using Membership.Grpc.Tls;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Settings;
 using Membership.Totem;
 
 namespace Membership.Daemon.Configuration;
@@ -178,7 +179,7 @@ internal sealed record WatchdogConfiguration(string Device, bool IsTrusted);
 internal sealed record FencingConfiguration(TimeSpan Delay, bool ForLocks)
 {
     /// <summary>The default fencing settings.</summary>
-    public static readonly FencingConfiguration Default = new(TimeSpan.FromSeconds(12), false);
+    public static readonly FencingConfiguration Default = new(ConfigurationLimits.FencingDelayDefault, false);
 }
 
 /// <summary>The failure detection timeouts, from a named profile or from three custom values.</summary>

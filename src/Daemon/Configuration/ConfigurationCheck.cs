@@ -1,4 +1,5 @@
 using Membership.Grpc.Tls;
+using Membership.Settings;
 
 namespace Membership.Daemon.Configuration;
 

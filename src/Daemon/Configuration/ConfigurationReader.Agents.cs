@@ -1,3 +1,5 @@
+using Membership.Settings;
+
 namespace Membership.Daemon.Configuration;
 
 /// <content>Validates fence device parameters against the metadata of the locally installed fence agents.</content>

@@ -1,22 +1,18 @@
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Settings;
 
 namespace Membership.Daemon.Configuration;
 
 /// <content>Parses the fencing settings: each node's fence devices and watchdog, and the <c>fencing</c> section.</content>
 internal sealed partial class ConfigurationReader
 {
-    /// <summary>The maximum number of fencing levels per node, and of devices per level.</summary>
-    private const int FenceDevicesMax = 8;
-
     private const string FenceRemedy = "Example: fence: { agent: fence_ipmilan, ip: 10.0.9.11, username: ha, secret_file: ipmi.secret }.";
 
     private const string InvalidParameterNameText = "is not a valid parameter name. Use only letters, digits, underscores and dashes.";
 
     /// <summary>This key is reserved only if its value is a map. For compatibility, a scalar value is passed to the agent as a parameter.</summary>
     private const string SecretFilesKey = "secret_files";
-
-    private static readonly TimeSpan DefaultOffWithin = TimeSpan.FromSeconds(10);
 
     /// <summary>The device keys that the daemon interprets itself. All other keys are passed to the agent.</summary>
     private static readonly string[] DeviceKeys = ["agent", "secret_file", "off_within", "after", "cuts"];
@@ -59,7 +55,7 @@ internal sealed partial class ConfigurationReader
 
         void CheckCount(YamlNode at, string path, int count)
         {
-            if (node.Find("fence") is YamlList && count is 0 or > FenceDevicesMax) _errors.Add(at, path, $"has {count} entries, but must have 1 to {FenceDevicesMax}. {FenceRemedy}");
+            if (node.Find("fence") is YamlList && count is 0 or > ConfigurationLimits.FenceDevicesMax) _errors.Add(at, path, $"has {count} entries, but must have 1 to {ConfigurationLimits.FenceDevicesMax}. {FenceRemedy}");
         }
     }
 
@@ -77,7 +73,7 @@ internal sealed partial class ConfigurationReader
         var agent = ReadAgent(map);
         var parameters = ReadParameters(map, (YamlMap)item);   // the check above ensures that item is a map
         var secret = map.ReadFilePath("secret_file", _directory, "Put the password in its own file with mode 0600 next to the configuration file, and give that file's name here.");
-        var offWithin = map.ReadDuration("off_within", TimeSpan.FromSeconds(1), PowerOffTime.OffWithinMax, DefaultOffWithin);
+        var offWithin = map.ReadDuration("off_within", TimeSpan.FromSeconds(1), ConfigurationLimits.OffWithinMax, ConfigurationLimits.OffWithinDefault);
         var device = new FenceDevice(agent, parameters, secret, offWithin, map.ReadChoice("after", false, ("on", false), ("off", true)))
         {
             HasOffWithin = map.Find("off_within") is not null,
@@ -169,7 +165,7 @@ internal sealed partial class ConfigurationReader
         var minimumDelay = maxFencingTime > TimeSpan.Zero ? detectionSkew + maxFencingTime : TimeSpan.Zero;
         var fallback = TimeSpan.FromSeconds(Math.Max(FencingConfiguration.Default.Delay.TotalSeconds, Math.Ceiling(minimumDelay.TotalSeconds)));
         if (map is null) return new FencingConfiguration(fallback, false);
-        var delay = map.ReadDuration("delay", TimeSpan.Zero, TimeSpan.FromHours(1), fallback);
+        var delay = map.ReadDuration("delay", TimeSpan.Zero, ConfigurationLimits.FencingDelayMax, fallback);
         if (delay < minimumDelay)
             map.AddError("delay", $"is {Units.Format(delay)}, below the minimum of {Units.Format(minimumDelay)}, so both nodes could fence each other. One node may detect a partition {Units.Format(detectionSkew)} later than the other, and fencing may take {Units.Format(maxFencingTime)} (off_within). Raise the value, or delete the line (default {Units.Format(fallback)}).");
         return new FencingConfiguration(delay, map.ReadBool("for_locks", false));

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Membership.Links;
+using Membership.Settings;
 
 namespace Membership.Daemon.Configuration;
 
@@ -69,7 +70,7 @@ internal sealed partial class ConfigurationReader
         const string Form = "an address and port";
         const string Remedy = "Use a quoted IP address such as \"10.0.0.1:5405\" or \"[fd00::1]:5405\"; host names are not resolved.";
         if (map.ReadScalar(item, path, Form, Remedy) is not { } text) return null;
-        if (!Units.TryParseEndPoint(text, out var address)) _errors.Add(item, path, $"is {Printable.Quote(text)}, but must be {Form}. {Remedy}");
+        if (!NodeAddress.TryParseEndPoint(text, out var address)) _errors.Add(item, path, $"is {Printable.Quote(text)}, but must be {Form}. {Remedy}");
         else if (address.Port == 0) _errors.Add(item, path, $"is {text}, but port 0 is not valid. Use a port from 1 to 65535, usually 5405.");
         else if (NodeAddress.CheckNodeAddress(address.Address) is { } why) _errors.Add(item, path, $"is {text}, {why}. Use an address of this node that the other nodes can reach.");
         else return address;

@@ -3,14 +3,13 @@ using System.Net;
 using Membership.Grpc.Tls;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Settings;
 
 namespace Membership.Daemon.Configuration;
 
 /// <content>Parses the <c>quorum</c> section, including the witness.</content>
 internal sealed partial class ConfigurationReader
 {
-    private const int CommandLinesMax = 16;
-
     private static readonly TimeSpan DefaultWitnessTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan DefaultHeuristicsTimeout = TimeSpan.FromSeconds(5);
 
@@ -118,7 +117,7 @@ internal sealed partial class ConfigurationReader
         if (map.ReadString("address", Form, Remedy) is not { } text) return ("", 0);
         var colon = text.LastIndexOf(':');
         var host = colon > 0 ? text[..colon] : "";
-        var isLiteral = Units.TryParseEndPoint(text, out var endPoint);
+        var isLiteral = NodeAddress.TryParseEndPoint(text, out var endPoint);
         // Text that the system would parse as an IP address despite its non-standard form (010.0.0.1) is not accepted as a host name.
         var isName = !IPAddress.TryParse(host, out _) && host.Length is > 0 and <= 253 && char.IsAsciiLetterOrDigit(host[0]) && host.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-');
         if ((isLiteral || isName) && ushort.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port != 0)
@@ -146,7 +145,7 @@ internal sealed partial class ConfigurationReader
             if (words.Length == 0 || !Path.IsPathRooted(words[0])) _errors.Add(at, path, $"is {Printable.Quote(text)}, but must be {Form}. {remedy}");
             else commands.Add(words);
         }
-        if (map.Find(key) is YamlList { Items.Count: > CommandLinesMax and var count }) map.AddError(key, $"has {count} commands, above the maximum of {CommandLinesMax}. Combine several checks into one script.");
+        if (map.Find(key) is YamlList { Items.Count: > ConfigurationLimits.HealthCommandsMax and var count }) map.AddError(key, $"has {count} commands, above the maximum of {ConfigurationLimits.HealthCommandsMax}. Combine several checks into one script.");
         return commands;
     }
 }

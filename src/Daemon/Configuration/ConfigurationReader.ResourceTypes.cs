@@ -5,15 +5,13 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Membership.Settings;
 
 namespace Membership.Daemon.Configuration;
 
 /// <content>Parses the type-specific settings of a resource into the JSON that the type's implementation reads: one line, with keys in a fixed order and unset values omitted.</content>
 internal sealed partial class ConfigurationReader
 {
-    /// <summary>The maximum length of a network interface name in bytes (IFNAMSIZ minus the terminating zero).</summary>
-    private const int InterfaceNameMax = 15;
-
     /// <summary>The maximum length of a unit name that systemd accepts.</summary>
     private const int UnitNameMax = 255;
 
@@ -219,7 +217,7 @@ internal sealed partial class ConfigurationReader
         const string Form = "the name of a network interface";
         const string Remedy = "Use a name such as eth0, or delete the line to select the interface from the routing table.";
         if (map.ReadString("interface", Form, Remedy) is not { } name) return null;
-        var isName = name.Length is >= 1 and <= InterfaceNameMax && name is not ("." or "..") && name.All(c => char.IsAscii(c) && !char.IsControl(c) && c is not (' ' or '/' or ':'));
+        var isName = name.Length is >= 1 and <= ConfigurationLimits.InterfaceNameMax && name is not ("." or "..") && name.All(c => char.IsAscii(c) && !char.IsControl(c) && c is not (' ' or '/' or ':'));
         if (!isName) map.AddError("interface", $"is {Printable.Quote(name)}, but must be {Form}. {Remedy}");
         return name;
     }

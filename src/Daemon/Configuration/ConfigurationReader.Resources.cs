@@ -2,15 +2,13 @@ using System.Globalization;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Settings;
 
 namespace Membership.Daemon.Configuration;
 
 /// <content>Parses the keys that all types in the <c>resources</c> section share. Type-specific keys are parsed in <c>ConfigurationReader.ResourceTypes.cs</c>.</content>
 internal sealed partial class ConfigurationReader
 {
-    /// <summary>The maximum number of resources in a configuration.</summary>
-    public const int ResourcesMax = 500;
-
     private const int ResourceNameMax = 64;
     private const int RestartsMax = 1000;
 
@@ -27,10 +25,10 @@ internal sealed partial class ConfigurationReader
     {
         const string Remedy = "Use a list with one entry per resource, such as - { name: web-ip, type: ip, address: 10.0.0.100/24 }, or delete the line.";
         var items = file.ReadList("resources", Remedy);
-        if (items.Count > ResourcesMax) file.AddError("resources", $"has {items.Count} entries, above the maximum of {ResourcesMax}. Combine related services into one resource.");
+        if (items.Count > ConfigurationLimits.ResourcesMax) file.AddError("resources", $"has {items.Count} entries, above the maximum of {ConfigurationLimits.ResourcesMax}. Combine related services into one resource.");
 
         List<(string Name, MapBinder Map)> named = [];   // read all names first, because a resource may refer to a later one
-        for (var i = 0; i < Math.Min(items.Count, ResourcesMax); i++)
+        for (var i = 0; i < Math.Min(items.Count, ConfigurationLimits.ResourcesMax); i++)
         {
             if (file.ReadMap(items[i], $"resources[{i}]", Remedy, ResourceKeys) is { } map) named.Add((ReadResourceName(map), map));
         }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Numerics;
 using Membership.Links;
+using Membership.Settings;
 
 namespace Membership.Daemon.Configuration;
 
@@ -116,7 +117,7 @@ internal sealed partial class ConfigurationReader
             return file.ReadChoice("timing", TimingConfiguration.Lan, ("fast", TimingConfiguration.Fast), ("lan", TimingConfiguration.Lan), ("wan", TimingConfiguration.Wan));
         var map = file.ReadMap("timing", "", "token", "consensus", "link_down")!;   // the check above ensures that timing is a map
         var errorsBefore = _errors.Errors.Count;
-        var token = map.ReadDuration("token", TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(60), TimingConfiguration.Lan.Token);
+        var token = map.ReadDuration("token", TimeSpan.FromMilliseconds(ConfigurationLimits.TokenMinMs), TimeSpan.FromMilliseconds(ConfigurationLimits.TokenMaxMs), TimingConfiguration.Lan.Token);
         var consensus = map.ReadDuration("consensus", TimeSpan.FromMilliseconds(60), TimeSpan.FromSeconds(120), token * 1.2);
         var linkDown = map.ReadDuration("link_down", TimeSpan.FromMilliseconds(30), TimeSpan.FromSeconds(45), token * 0.6);
         if (_errors.Errors.Count > errorsBefore) return TimingConfiguration.Lan;
@@ -171,7 +172,7 @@ internal sealed partial class ConfigurationReader
         var (socket, tcp) = (ReadSocket(map), ReadTcp(map));
         var page = map.ReadString("page", "an address and port", "Example: 127.0.0.1:7800.");
         IPEndPoint? at = null;
-        if (page is not null && !(Units.TryParseEndPoint(page, out at) && at.Port != 0)) map.AddError("page", $"is {Printable.Quote(page)}, but must be an address and port. Example: 127.0.0.1:7800.");
+        if (page is not null && !(NodeAddress.TryParseEndPoint(page, out at) && at.Port != 0)) map.AddError("page", $"is {Printable.Quote(page)}, but must be an address and port. Example: 127.0.0.1:7800.");
         else if (at is not null && !IPAddress.IsLoopback(at.Address))
             map.AddWarning("page", $"is {at}, which is not a loopback address: anyone who can reach it can read metrics and health. Use 127.0.0.1:{at.Port}, or restrict access to a management network.");
         var shows = map.ReadChoice("page_shows", PageShows.Nothing, ("nothing", PageShows.Nothing), ("names", PageShows.Names), ("reasons", PageShows.Reasons));

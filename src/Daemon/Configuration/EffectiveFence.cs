@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Membership.Settings;
 
 namespace Membership.Daemon.Configuration;
 

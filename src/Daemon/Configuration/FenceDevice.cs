@@ -1,3 +1,5 @@
+using Membership.Settings;
+
 namespace Membership.Daemon.Configuration;
 
 /// <summary>A fence device, such as a BMC or PDU, that can cut a node's power.</summary>

@@ -1,4 +1,5 @@
 using Membership.Quorum;
+using Membership.Settings;
 
 namespace Membership.Daemon.Configuration;
 
@@ -70,9 +71,9 @@ internal static class FenceReview
     }
 
     /// <summary>Returns the remedy text that recommends a value for <c>off_within</c>.</summary>
-    public static string TimeoutRemedy(PowerOffTime time) => time.Minimum > PowerOffTime.OffWithinMax
-        ? $"Set off_within: {FormatSeconds(PowerOffTime.OffWithinMax)}, the maximum, and lower power_timeout to what the device really needs."
-        : $"Set off_within: {FormatSeconds(new[] { time.Recommended, PowerOffTime.OffWithinMax }.Min())} for this device.";
+    public static string TimeoutRemedy(PowerOffTime time) => time.Minimum > ConfigurationLimits.OffWithinMax
+        ? $"Set off_within: {FormatSeconds(ConfigurationLimits.OffWithinMax)}, the maximum, and lower power_timeout to what the device really needs."
+        : $"Set off_within: {FormatSeconds(new[] { time.Recommended, ConfigurationLimits.OffWithinMax }.Min())} for this device.";
 
     private static FenceFinding? CheckTimeout(
         NodeConfiguration node, IReadOnlyList<FenceDevice> level, FenceDevice device, AgentMetadata? metadata, bool isTwoNodeWithoutWitness)

@@ -2,11 +2,12 @@ using System.ComponentModel;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Membership.Grpc.Unix;
+using Membership.Linux;
 
 namespace Membership.Daemon.Configuration;
 
 /// <summary>Checks the owner and permissions of secret files, which must be accessible only to their owner.</summary>
-internal static partial class FileOwner
+internal static class FileOwner
 {
     private const UnixFileMode GroupAndOtherAccess = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute
         | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
@@ -31,17 +32,13 @@ internal static partial class FileOwner
     public static uint GetOwnerId(string path)
     {
         Span<byte> buffer = stackalloc byte[256];   // struct statx has 256 bytes on every architecture
-        if (statx(AtCurrentDirectory, path, 0, StatxUid, buffer) == 0) return BitConverter.ToUInt32(buffer[StatxUidOffset..]);
+        if (FileCalls.Statx(AtCurrentDirectory, path, 0, StatxUid, buffer) == 0) return BitConverter.ToUInt32(buffer[StatxUidOffset..]);
         var errno = Marshal.GetLastPInvokeError();
         var why = new Win32Exception(errno).Message;
-        throw errno == Enoent ? new FileNotFoundException($"{path}: {why}", path) : new IOException($"{path}: {why}");
+        throw errno == Libc.Enoent ? new FileNotFoundException($"{path}: {why}", path) : new IOException($"{path}: {why}");
     }
 
     private const int AtCurrentDirectory = -100;
     private const uint StatxUid = 0x8;
     private const int StatxUidOffset = 20;   // after stx_mask (4 bytes), stx_blksize (4), stx_attributes (8) and stx_nlink (4)
-    private const int Enoent = 2;
-
-    [LibraryImport("libc", EntryPoint = "statx", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int statx(int directory, string path, int flags, uint mask, Span<byte> buffer);
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Membership.Settings;
 
 namespace Membership.Daemon.Configuration;
 
@@ -7,9 +8,6 @@ namespace Membership.Daemon.Configuration;
 /// <param name="Login">The time to connect to the device, which each call of the agent does first.</param>
 internal readonly record struct PowerOffTime(TimeSpan Switch, TimeSpan Login)
 {
-    /// <summary>The largest <c>off_within</c> that a file may set.</summary>
-    public static readonly TimeSpan OffWithinMax = TimeSpan.FromMinutes(10);
-
     /// <summary>The defaults that most of ClusterLabs' agents have.</summary>
     public static readonly PowerOffTime Typical = new(TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(5));
 
@@ -20,7 +18,7 @@ internal readonly record struct PowerOffTime(TimeSpan Switch, TimeSpan Login)
 
     /// <summary>
     /// An <c>off_within</c> that lets a single attempt succeed. The keeper queries the status, gives "off" three quarters of the
-    /// remaining time, and queries again. Rounded up to a multiple of five seconds; may exceed <see cref="OffWithinMax"/>.
+    /// remaining time, and queries again. Rounded up to a multiple of five seconds; may exceed <see cref="ConfigurationLimits.OffWithinMax"/>.
     /// </summary>
     public TimeSpan Recommended => TimeSpan.FromSeconds(Math.Ceiling((Login + (Minimum * 4 / 3)).TotalSeconds / 5) * 5);
 

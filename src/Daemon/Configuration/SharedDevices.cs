@@ -1,3 +1,5 @@
+using Membership.Settings;
+
 namespace Membership.Daemon.Configuration;
 
 /// <summary>Finds fence devices that are configured for more than one node, which is usually a copy-and-paste error.</summary>

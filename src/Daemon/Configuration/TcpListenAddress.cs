@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
+using Membership.Settings;
 
 namespace Membership.Daemon.Configuration;
 
@@ -34,7 +35,7 @@ internal static class TcpListenAddress
         (network, port) = (default, 0);
         if (text.IndexOf('/', StringComparison.Ordinal) < 0)
         {
-            if (!Units.TryParseEndPoint(text, out var at) || at.Port == 0) return false;
+            if (!NodeAddress.TryParseEndPoint(text, out var at) || at.Port == 0) return false;
             (network, port) = (new IPNetwork(at.Address, AddressBits(at.Address)), at.Port);
             return true;
         }

@@ -6,6 +6,7 @@ using Membership.Daemon.Views;
 using Membership.Failover;
 using Membership.Grpc.Errors;
 using Membership.Links;
+using Membership.Quorum;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Fencing;
@@ -67,7 +68,7 @@ internal sealed class FencingApi(
         var machine = FindNode(request.Node);
         if (machine.Id == self && !request.On)
             throw RichError.Of(StatusCode.FailedPrecondition, "OWN_MACHINE", $"this daemon cannot fence its own node {machine.Name}, because it could not report the result. Send the request to another node.").ToException();
-        if (quorumStates.Current?.State is { IsQuorate: true, ProtocolVersion: < PowerPlan.FirstRules })
+        if (quorumStates.Current?.State is { IsQuorate: true, ProtocolVersion: < ProtocolFeatures.Fencing })
             throw RichError.Of(StatusCode.FailedPrecondition, "OLDER_RULES", "the cluster still uses a protocol version that does not support fencing. Run `mbr status` to see which nodes to upgrade.").ToException();
         if (operations.Current.State is { IsPrimary: true } state && !state.Machines.Any(known => known.Node == machine.Id && known.Means.Count > 0))
             throw machine.Fence.Count == 0 ? CreateNoDeviceError(machine) : RichError.Of(StatusCode.FailedPrecondition, "NOBODY_CAN", $"no member has a keeper that can operate the fence devices of {machine.Name}.").ToException();

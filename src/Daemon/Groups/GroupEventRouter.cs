@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Membership.Cpg;
 using Membership.Daemon.Streams;
 using Membership.Links;
+using Membership.Requests;
 
 namespace Membership.Daemon.Groups;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using Membership.Cpg;
+using Membership.Requests;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Groups;

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Membership.Daemon.Streams;
+using Membership.Requests;
 
 namespace Membership.Daemon.Groups;
 

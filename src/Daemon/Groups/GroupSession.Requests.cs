@@ -8,6 +8,7 @@ using Membership.Daemon.Streams;
 using Membership.Daemon.Streams.FastPath;
 using Membership.Daemon.Views;
 using Membership.Grpc.Errors;
+using Membership.Requests;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Groups;

@@ -4,6 +4,7 @@ using Grpc.Core;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Streams.FastPath;
 using Membership.Grpc.Unix;
+using Membership.Requests;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Groups;

@@ -4,6 +4,7 @@ using Membership.Cpg;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Views;
+using Membership.Requests;
 using Membership.Totem;
 using Proto = Membership.V1;
 

@@ -1,11 +1,11 @@
 using System.Globalization;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
+using Membership.Daemon.Views;
 using Membership.Dlm;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Node;
-using Membership.Quorum;
 using Membership.Totem;
 
 namespace Membership.Daemon.History;
@@ -49,7 +49,7 @@ internal sealed class HistoryEntryBuilder
             case RingEvent.Quorum quorum when quorum.State.IsQuorate != _isQuorate && !quorum.State.IsSynchronizing:
                 var isFirst = _isQuorate is null && !quorum.State.IsQuorate;   // a node that has just started has no quorum yet, which is not worth an entry
                 _isQuorate = quorum.State.IsQuorate;
-                return isFirst ? [] : [new HistoryEntry(at, quorum.State.IsQuorate ? "quorum" : "no-quorum", quorum.State.IsQuorate ? $"{NameOf(_self)} has quorum" : $"{NameOf(_self)} has no quorum and cannot run resources", [NameOf(_self)]) { Reason = WithNames(quorum.State.Reason) }];
+                return isFirst ? [] : [new HistoryEntry(at, quorum.State.IsQuorate ? "quorum" : "no-quorum", quorum.State.IsQuorate ? $"{NameOf(_self)} has quorum" : $"{NameOf(_self)} has no quorum and cannot run resources", [NameOf(_self)]) { Reason = quorum.State.Explanation.Format(_current.NameOf) }];
             case RingEvent.FromNode { Fact: NodeLogEvent.Peer { Reason: PeerReason.Left } left }:
                 _leftCleanly.Add(left.Node);
                 return [];
@@ -122,5 +122,5 @@ internal sealed class HistoryEntryBuilder
 
     private string NameOf(NodeId node) => _current.GetDisplayName(node);
 
-    private string WithNames(string text) => QuorumMessageText.WithNames(text, _current.NameOf);
+    private string WithNames(string text) => ReplicatedText.WithNames(text, _current.NameOf);
 }

@@ -1,4 +1,5 @@
 using System.Net;
+using Membership.Settings;
 using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Infrastructure;
@@ -168,7 +169,7 @@ internal sealed record CommandLine
         name is "--allow-fault-injection" or "--accept-new-identity" or "--version" or "--help" or "--effective" or "--json" or "--witness";
 
     private static IPEndPoint ParsePage(string text) =>
-        Units.TryParseEndPoint(text, out var at) && at.Port != 0 ? at : throw UsageError($"--page {Printable.Quote(text)} is invalid; expected an address and port such as 127.0.0.1:7800");
+        NodeAddress.TryParseEndPoint(text, out var at) && at.Port != 0 ? at : throw UsageError($"--page {Printable.Quote(text)} is invalid; expected an address and port such as 127.0.0.1:7800");
 
     private static LogFormat ParseFormat(string text) => text switch
     {

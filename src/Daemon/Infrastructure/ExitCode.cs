@@ -27,6 +27,6 @@ internal static class ExitCode
 /// <summary>Thrown when the daemon cannot start. The message is written for the operator and includes the remedy.</summary>
 internal class StartException(int exitCode, string message) : Exception(message)
 {
-    /// <summary>The process exit code, one of the <see cref="Base.ExitCode"/> constants.</summary>
+    /// <summary>The process exit code, one of the <see cref="Infrastructure.ExitCode"/> constants.</summary>
     public int ExitCode { get; } = exitCode;
 }

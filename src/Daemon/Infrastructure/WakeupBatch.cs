@@ -1,3 +1,5 @@
+using Membership.Requests;
+
 namespace Membership.Daemon.Infrastructure;
 
 /// <summary>Collects the waiters to wake at the end of a ring thread iteration. A few waiters with little work run inline, so that a single message reaches its client without a thread switch. The rest run on the thread pool. Used only on the ring thread.</summary>

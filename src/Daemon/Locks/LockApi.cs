@@ -7,6 +7,7 @@ using Membership.Dlm;
 using Membership.Grpc.Errors;
 using Membership.Grpc.Server;
 using Membership.KeeperContract;
+using Membership.Requests;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Locks;

@@ -1,5 +1,6 @@
 using Grpc.Core;
 using Membership.Grpc.Errors;
+using Membership.Requests;
 
 namespace Membership.Daemon.Locks;
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Membership.Dlm;
+using Membership.Requests;
 using Membership.V1;
 
 namespace Membership.Daemon.Locks;

@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Membership.Daemon.Ring;
+using Membership.Requests;
 using Membership.V1;
 
 namespace Membership.Daemon.Locks;

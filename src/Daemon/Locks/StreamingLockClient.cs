@@ -5,6 +5,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Membership.Daemon.Streams.FastPath;
 using Membership.Grpc.Messages;
+using Membership.Requests;
 using Membership.V1;
 
 namespace Membership.Daemon.Locks;

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Grpc.Core;
 using Membership.Grpc.Errors;
 using Membership.Links;
+using Membership.Requests;
 using Membership.V1;
 
 namespace Membership.Daemon.Locks;

@@ -4,6 +4,7 @@ using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
 using Membership.Grpc.Errors;
 using Membership.Links;
+using Membership.Requests;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Locks;

@@ -18,15 +18,6 @@ internal sealed class DaemonCounters(TimeProvider time)
     /// <summary>The statistics of gRPC calls from clients.</summary>
     public CallMetrics Calls { get; } = new(time);
 
-    /// <summary>Returns the time until the TLS certificate for remote clients expires, or null if there is no such certificate.</summary>
-    public Func<TimeSpan?> CertificateTimeToExpiry { get; set; } = static () => null;
-
-    /// <summary>Returns whether the witness currently grants its votes to this node, or null if no witness is configured.</summary>
-    public Func<bool?> WitnessGranted { get; set; } = static () => null;
-
-    /// <summary>Returns the current client stream statistics. Set once by the component that serves the clients.</summary>
-    public Func<ClientStreamStats> Clients { get; set; } = static () => default;
-
     /// <summary>The ids of the loaded cluster keys, and whether each is the active key.</summary>
     public IReadOnlyList<(int Id, bool IsActive)> Keys => Volatile.Read(ref _keys);
 
@@ -50,9 +41,9 @@ internal sealed class DaemonCounters(TimeProvider time)
         Volatile.Write(ref _lastDiskError, Now);
     }
 
-    /// <summary>Returns a snapshot of all counters.</summary>
-    public DaemonCountersSnapshot Read() => new(
-        Clients(),
+    /// <summary>Returns a snapshot of all counters, together with the given client stream statistics.</summary>
+    public DaemonCountersSnapshot Read(ClientStreamStats clients) => new(
+        clients,
         [.. _denied.OrderBy(pair => pair.Key).Select(pair => (pair.Key.Rpc, pair.Key.Role, pair.Value))],
         Interlocked.Read(ref _auditDropped), Interlocked.Read(ref _diskErrors), ElapsedSince(ref _lastDiskError), Calls.Read());
 
@@ -70,6 +61,12 @@ internal sealed record DaemonCountersSnapshot(
     long DiskErrors,
     TimeSpan? SinceDiskError,
     CallMetricsSnapshot Calls);
+
+/// <summary>Current values that modules of the daemon contribute to a <see cref="ProcessSample"/>.</summary>
+/// <param name="Clients">The statistics of the client streams.</param>
+/// <param name="CertificateTimeToExpiry">The time until the TLS certificate for remote clients expires, or null if there is none.</param>
+/// <param name="WitnessGranted">Whether the witness grants its votes to this node, or null if no witness is configured.</param>
+internal readonly record struct DaemonGauges(ClientStreamStats Clients, TimeSpan? CertificateTimeToExpiry, bool? WitnessGranted);
 
 /// <summary>Statistics about the client streams of this daemon.</summary>
 /// <param name="Connected">The number of open client streams.</param>

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Membership.Linux;
 
 namespace Membership.Daemon.Metrics;
 
@@ -18,8 +19,8 @@ internal sealed record ProcessSample(
     private static readonly double ProcessStartTime = ReadProcessStartTime();
 
     /// <summary>Samples the current process.</summary>
-    public static ProcessSample Capture(DaemonCounters counters, string keyFile, string stateDirectory) => new(
-        counters.Read(), counters.Keys, GetFileAge(keyFile), counters.CertificateTimeToExpiry(), counters.WitnessGranted(), GetFreeBytes(stateDirectory), Environment.CpuUsage.TotalTime, Environment.WorkingSet, ProcessStartTime);
+    public static ProcessSample Capture(DaemonCounters counters, string keyFile, string stateDirectory, DaemonGauges gauges = default) => new(
+        counters.Read(gauges.Clients), counters.Keys, GetFileAge(keyFile), gauges.CertificateTimeToExpiry, gauges.WitnessGranted, GetFreeBytes(stateDirectory), Environment.CpuUsage.TotalTime, Environment.WorkingSet, ProcessStartTime);
 
     private static TimeSpan? GetFileAge(string file)
     {
@@ -30,7 +31,7 @@ internal sealed record ProcessSample(
     /// <summary>Returns the free bytes on a directory's file system, or null if they cannot be determined. Returns 0 if the file system is read-only (as after a disk error) or has no free inodes.</summary>
     public static long? GetFreeBytes(string directory)
     {
-        if (Posix.StatFileSystem(directory, out var disk) != 0) return null;
+        if (FileCalls.StatFileSystem(directory, out var disk) != 0) return null;
         var canCreateFiles = !disk.IsReadOnly && (disk.Inodes == 0 || disk.InodesAvailable > 0);   // Some file systems do not report inode counts.
         return canCreateFiles ? (long)(disk.BlocksAvailable * disk.BlockBytes) : 0;
     }

@@ -40,8 +40,8 @@ internal static class ClusterProblems
     /// <summary>Reports a pending configuration change. Each member derives it from the replicated state; a report sent to the other members would be outdated on arrival.</summary>
     private static IEnumerable<Problem> DetectPendingConfiguration(ProblemFacts facts)
     {
-        if (facts.Ring is { PendingConfigurationReason.Length: > 0 } ring && facts.Quorum?.IsQuorate == true)
-            yield return new Problem(ProblemKind.Configuration, facts.Configuration.Cluster, $"Configuration: {facts.Formatter.WithNames(ring.PendingConfigurationReason)}.", "Compare the nodes' configuration files.") { Command = "mbr config diff" };
+        if (facts.Ring is { PendingConfigurationReason.IsEmpty: false } ring && facts.Quorum?.IsQuorate == true)
+            yield return new Problem(ProblemKind.Configuration, facts.Configuration.Cluster, $"Configuration: {facts.Formatter.Format(ring.PendingConfigurationReason)}.", "Compare the nodes' configuration files.") { Command = "mbr config diff" };
     }
 
     private static IEnumerable<Problem> DetectMixedVersions(ProblemFacts facts)

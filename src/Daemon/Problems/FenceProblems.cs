@@ -1,6 +1,7 @@
 using Membership.Daemon.Configuration;
 using Membership.Failover;
 using Membership.Links;
+using Membership.Quorum;
 
 namespace Membership.Daemon.Problems;
 
@@ -11,7 +12,7 @@ internal static class FenceProblems
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         if (DetectUnusableWatchdog(facts) is { } watchdog) yield return watchdog;
-        if (facts.Resources?.State is not { IsPrimary: true } state || facts.Quorum is not { ProtocolVersion: >= PowerPlan.FirstRules }) yield break;
+        if (facts.Resources?.State is not { IsPrimary: true } state || facts.Quorum is not { ProtocolVersion: >= ProtocolFeatures.Fencing }) yield break;
         if (DetectMissingFencing(facts, state) is { } missing) yield return missing;
         foreach (var machine in state.Machines)
         {

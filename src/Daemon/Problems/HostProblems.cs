@@ -1,6 +1,6 @@
 using System.Globalization;
 using Membership.Daemon.Access;
-using Membership.Daemon.Configuration;
+using Membership.Settings;
 using Membership.V1;
 
 namespace Membership.Daemon.Problems;
@@ -79,6 +79,6 @@ internal static class HostProblems
         else if (facts.Resources?.State is { IsPrimary: true, Section: not 0 and var section } && facts.Host.ResourcesDigest is { } fileDigest && fileDigest != section) yield return KeeperProblems.CreateSectionMismatchProblem(self);
         else if (facts.IsReloadNeeded)
             yield return new Problem(ProblemKind.Configuration, self, $"The configuration file of {self} has changed, but its daemon has not reloaded it.", "Make the file identical on all nodes, then reload the configuration.") { Command = "mbr config reload" };
-        if (facts.SettingsAwaitingRestart.Count > 0 && facts.Ring?.PendingConfigurationReason.Length == 0) yield return CreateRestartNeededProblem(self, facts.SettingsAwaitingRestart);
+        if (facts.SettingsAwaitingRestart.Count > 0 && facts.Ring is { PendingConfigurationReason.IsEmpty: true }) yield return CreateRestartNeededProblem(self, facts.SettingsAwaitingRestart);
     }
 }

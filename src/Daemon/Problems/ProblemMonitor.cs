@@ -1,6 +1,7 @@
 using Membership.Daemon.Ring;
 using Membership.Daemon.Views;
 using Membership.Grpc.Server;
+using Membership.Quorum;
 using Microsoft.AspNetCore.Routing;
 
 namespace Membership.Daemon.Problems;
@@ -65,7 +66,7 @@ internal sealed class ProblemMonitor(RingHost host, ProblemRegistry registry, Fu
         var facts = await collectFacts(cancellationToken);
         var detected = ProblemDetectors.DetectAll(facts);
         var problems = registry.Update(detected);
-        if (registry.BuildReport(detected) is { } report && !await host.InvokeAsync(loop => loop.Node.Report(loop.Now, report, loop), cancellationToken)) registry.ScheduleRetry(retrySoon: facts.Quorum is { ProtocolVersion: > 0 });
+        if (registry.BuildReport(detected) is { } report && !await host.InvokeAsync(loop => loop.Node.Report(loop.Now, report, loop), cancellationToken)) registry.ScheduleRetry(retrySoon: facts.Quorum is { ProtocolVersion: >= ProtocolFeatures.ProblemReports });
         file?.SaveIfChanged(registry.Hidden);
         await _forecaster.GetForecastAsync(facts, GetDiskFullNodes(problems), mayTakeLong: true, cancellationToken);
     }

@@ -31,9 +31,9 @@ internal static class QuorumProblems
 
     private static IEnumerable<Problem> DetectWitnessProblems(ProblemFacts facts, Membership.Quorum.QuorumState quorum)
     {
-        if (facts.Configuration.Quorum.Witness is not { } witness || facts.Formatter.DescribeWitnessProblem(quorum) is not { Length: > 0 } trouble) yield break;
+        if (facts.Configuration.Quorum.Witness is not { } witness || facts.Formatter.DescribeWitnessProblem(quorum, facts.Self.Name) is not { Length: > 0 } trouble) yield break;
         var isDisconnected = !facts.Formatter.IsWitnessConnected;
-        yield return new Problem(ProblemKind.Witness, witness.Address, $"{char.ToUpperInvariant(trouble[0])}{trouble[1..].Replace("this node", facts.Self.Name, StringComparison.Ordinal)}.", isDisconnected ? "Start the witness, or check the network path to it." : "Run `mbr quorum status` to see which nodes have the witness's votes.")
+        yield return new Problem(ProblemKind.Witness, witness.Address, $"{char.ToUpperInvariant(trouble[0])}{trouble[1..]}.", isDisconnected ? "Start the witness, or check the network path to it." : "Run `mbr quorum status` to see which nodes have the witness's votes.")
         {
             Command = isDisconnected ? "systemctl start membership-witness" : "",
             RunOnNode = isDisconnected ? witness.Host : "",

@@ -20,8 +20,8 @@ internal sealed class ConfigurationFollower(
     private static readonly TimeSpan WaitWarningDelay = TimeSpan.FromSeconds(3);
 
     private readonly ClusterConfiguration _running = current.Value;
-    private string _waitReason = "";
-    private string _loggedWaitReason = "";
+    private NodeText _waitReason = NodeText.Empty;
+    private NodeText _loggedWaitReason = NodeText.Empty;
     private VoterSet? _loggedActiveVoterSet;
 
     /// <summary>Returns the configuration to start with. The committed configuration takes precedence over the file, but the file supplies any further nodes and addresses that this node needs to reach the cluster.</summary>
@@ -104,14 +104,14 @@ internal sealed class ConfigurationFollower(
         if (_loggedActiveVoterSet is not null && _loggedActiveVoterSet != state.Active)
             Log.ConfigurationActivated(logger, self.Name, string.Join(", ", NodesOf(start, state.Active).Select(static node => node.Name)));
         _loggedActiveVoterSet = state.Active;
-        _waitReason = state.WaitReason;
+        _waitReason = state.WaitExplanation;
     }
 
     /// <summary>Logs why the files have not taken effect, if that state persists. Nodes reload one after another, so every change passes through such a state briefly.</summary>
     private async Task LogPersistentWaitAsync(CancellationToken cancellationToken)
     {
-        if (_waitReason == _loggedWaitReason) return;
-        if (_waitReason.Length > 0)
+        if (_waitReason.Equals(_loggedWaitReason)) return;
+        if (!_waitReason.IsEmpty)
         {
             using var delay = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             delay.CancelAfter(WaitWarningDelay);
@@ -122,7 +122,7 @@ internal sealed class ConfigurationFollower(
             }
             catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
             {
-                Log.ConfigurationNotApplied(logger, self.Name, QuorumMessageText.WithNames(_waitReason, current.NameOf));
+                Log.ConfigurationNotApplied(logger, self.Name, _waitReason.Format(current.NameOf));
             }
         }
 

@@ -39,7 +39,7 @@ internal sealed class ProtoConfiguration(CurrentConfiguration current, ViewHisto
 
     private string DescribeUnsettled(ClusterConfigurationState state, FailoverState resources, Proto.GetConfigurationResponse response)
     {
-        if (state.WaitReason.Length > 0) return QuorumMessageText.WithNames(state.WaitReason, current.NameOf);
+        if (state.WaitReason.Length > 0) return state.WaitExplanation.Format(current.NameOf);
         if (state.Upcoming.Count > 0) return "the configuration change is in progress";
         string[] old = [.. response.Files.Where(static file => file.State == Proto.NodeFileState.Old).Select(static file => file.Name)];
         if (old.Length == 0)

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Membership.Daemon.Configuration;
 using Membership.Failover;
 using Membership.KeeperContract;
+using Membership.Settings;
 
 namespace Membership.Daemon.Resources;
 

@@ -1,5 +1,5 @@
-using Membership.Daemon.Configuration;
 using Membership.KeeperContract;
+using Membership.Settings;
 
 namespace Membership.Daemon.Resources;
 
@@ -29,7 +29,7 @@ internal sealed class LatePowerOffs(TimeProvider time)
         lock (_gate)
         {
             var node = command.Node;
-            if (_unconfirmed.TryGetValue(node, out var old) && time.GetElapsedTime(old.Sent) > PowerOffTime.OffWithinMax)
+            if (_unconfirmed.TryGetValue(node, out var old) && time.GetElapsedTime(old.Sent) > ConfigurationLimits.OffWithinMax)
                 _unconfirmed.Remove(node);
             if (command.Action == PowerAction.On) _unconfirmed.Remove(node);
             else if (report.State == PowerState.Off) RecordPowerOff(command);

@@ -1,6 +1,7 @@
 using System.Numerics;
 using System.Runtime.InteropServices;
 using Membership.Links;
+using Membership.Linux;
 
 namespace Membership.Daemon.Ring;
 

@@ -1,10 +1,10 @@
-using System.Runtime.InteropServices;
 using Membership.Links;
+using Membership.Linux;
 
 namespace Membership.Daemon.Ring;
 
 /// <summary>Reads CLOCK_BOOTTIME, a monotonic clock that keeps running while the host is suspended, so that leases also expire during suspend.</summary>
-internal static partial class BootClock
+internal static unsafe class BootClock
 {
     private const int ClockBootTime = 7; // Value from time.h.
 
@@ -13,19 +13,9 @@ internal static partial class BootClock
     {
         get
         {
-            if (clock_gettime(ClockBootTime, out var time) != 0) throw new PlatformNotSupportedException($"CLOCK_BOOTTIME cannot be read: errno {Marshal.GetLastPInvokeError()}");
+            Libc.TimeSpec time;
+            if (Libc.ClockGetTime(ClockBootTime, &time) != 0) throw new PlatformNotSupportedException($"CLOCK_BOOTTIME cannot be read: errno {Libc.Errno}");
             return new Instant((time.Seconds * 1_000_000_000) + time.Nanoseconds);
         }
-    }
-
-    [LibraryImport("libc", SetLastError = true)]
-    private static partial int clock_gettime(int clock, out TimeSpec time);
-
-    // The layout of struct timespec on 64-bit Linux.
-    [StructLayout(LayoutKind.Sequential)]
-    private struct TimeSpec
-    {
-        public long Seconds;
-        public long Nanoseconds;
     }
 }

@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using Membership.Requests;
 
 namespace Membership.Daemon.Ring;
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
+using Membership.Linux;
 
 namespace Membership.Daemon.Ring;
 

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Membership.Linux;
 using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Daemon.Ring;

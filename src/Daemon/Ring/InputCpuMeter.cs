@@ -1,4 +1,5 @@
 using Membership.Links;
+using Membership.Linux;
 
 namespace Membership.Daemon.Ring;
 

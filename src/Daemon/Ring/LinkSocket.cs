@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Membership.Links;
+using Membership.Linux;
 
 namespace Membership.Daemon.Ring;
 

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Threading.Channels;
+using Membership.Linux;
 using Membership.Quorum;
 using Membership.Replication;
 using Microsoft.Win32.SafeHandles;
@@ -48,7 +49,7 @@ internal sealed unsafe class Mailbox
 
     public Mailbox(int submitCapacity)
     {
-        var descriptor = Libc.EventDescriptor(0, Libc.SockNonblockCloexec);
+        var descriptor = Libc.OpenEventFd(0, Libc.SockNonblockCloexec);
         if (descriptor < 0) throw new InvalidOperationException($"eventfd failed: {Libc.Describe(Libc.Errno)}");
         _eventFd = new SafeFileHandle(descriptor, ownsHandle: true);
         Submits = new ByteLimitedSubmitChannel(Channel.CreateBounded<Submission>(CreateChannelOptions(submitCapacity)), _bytes);

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Membership.Linux;
 
 namespace Membership.Daemon.Ring;
 
@@ -20,7 +21,7 @@ internal sealed unsafe class PollSet(int capacity) : IDisposable
     }
 
     /// <summary>Returns the events (revents) that the last wait reported for an entry, or 0 if there were none.</summary>
-    public short GetReadyEvents(int index) => _entries[index].Returned;
+    public short GetReadyEvents(int index) => _entries[index].ReturnedEvents;
 
     /// <summary>Blocks until a descriptor is ready or the timeout expires. A null timeout waits indefinitely. Returns early if interrupted by a signal.</summary>
     public void Wait(long? nanoseconds)
@@ -38,7 +39,7 @@ internal sealed unsafe class PollSet(int capacity) : IDisposable
 
         if (ready >= 0) return;
         var errno = Libc.Errno;
-        for (var index = 0; index < _count; index++) _entries[index].Returned = 0;
+        for (var index = 0; index < _count; index++) _entries[index].ReturnedEvents = 0;
         if (errno != Libc.Eintr) throw new InvalidOperationException($"ppoll failed: {Libc.Describe(errno)}");
     }
 

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Membership.Linux;
 
 namespace Membership.Daemon.Ring;
 

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
+using Membership.Linux;
 
 namespace Membership.Daemon.Ring;
 

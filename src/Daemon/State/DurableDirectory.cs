@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Membership.Linux;
 
 namespace Membership.Daemon.State;
 
@@ -17,7 +18,7 @@ internal sealed class DurableDirectory : IDisposable
     {
         (Path, _temporaryName, _consequence) = (path, temporary, consequence);
         Create(path);
-        _directory = Posix.Open(path, Posix.ReadOnly | Posix.Directory | Posix.CloseOnExec, 0);
+        _directory = FileCalls.Open(path, FileCalls.ReadOnly | FileCalls.Directory | FileCalls.CloseOnExec, 0);
         if (_directory < 0) throw CreateError("open the state directory", path);
     }
 
@@ -51,10 +52,10 @@ internal sealed class DurableDirectory : IDisposable
     /// <exception cref="StateException">The file cannot be read (exit code 74).</exception>
     public byte[]? Read(string name, int bytesMax)
     {
-        var file = Posix.OpenAt(_directory, name, Posix.ReadOnly | Posix.NoFollow | Posix.CloseOnExec, 0);
-        if (file < 0) return Libc.Errno == Posix.Enoent ? null : throw CreateError("open", $"{Path}/{name}");
+        var file = FileCalls.OpenAt(_directory, name, FileCalls.ReadOnly | FileCalls.NoFollow | FileCalls.CloseOnExec, 0);
+        if (file < 0) return Libc.Errno == Libc.Enoent ? null : throw CreateError("open", $"{Path}/{name}");
         var bytes = new byte[bytesMax];
-        var length = Posix.Read(file, bytes);
+        var length = FileCalls.Read(file, bytes);
         var errno = Libc.Errno;
         _ = Libc.Close(file);
         return length < 0 ? throw CreateError("read", $"{Path}/{name}", errno) : bytes[..length];
@@ -65,25 +66,25 @@ internal sealed class DurableDirectory : IDisposable
     public void Write(string name, ReadOnlySpan<byte> bytes)
     {
         var temporary = $"{Path}/{_temporaryName}";
-        if (Posix.UnlinkAt(_directory, _temporaryName, 0) != 0 && Libc.Errno != Posix.Enoent) throw CreateError("remove", temporary);
-        var file = Posix.OpenAt(_directory, _temporaryName, Posix.WriteOnly | Posix.Create | Posix.Exclusive | Posix.NoFollow | Posix.CloseOnExec, Posix.OwnerFile);
+        if (FileCalls.UnlinkAt(_directory, _temporaryName, 0) != 0 && Libc.Errno != Libc.Enoent) throw CreateError("remove", temporary);
+        var file = FileCalls.OpenAt(_directory, _temporaryName, FileCalls.WriteOnly | FileCalls.Create | FileCalls.Exclusive | FileCalls.NoFollow | FileCalls.CloseOnExec, FileCalls.OwnerFile);
         if (file < 0) throw CreateError("create", temporary);
-        var errno = Posix.TryWrite(file, bytes) && Posix.Sync(file) == 0 ? 0 : Libc.Errno;
+        var errno = FileCalls.TryWrite(file, bytes) && FileCalls.Sync(file) == 0 ? 0 : Libc.Errno;
         if (Libc.Close(file) != 0 && errno == 0) errno = Libc.Errno;
         if (errno != 0)
         {
-            _ = Posix.UnlinkAt(_directory, _temporaryName, 0);
+            _ = FileCalls.UnlinkAt(_directory, _temporaryName, 0);
             throw CreateError("write", temporary, errno);
         }
 
-        if (Posix.RenameAt(_directory, _temporaryName, _directory, name) != 0) throw CreateError("rename to", $"{Path}/{name}");
-        if (Posix.Sync(_directory) != 0) throw CreateError("sync", Path);
+        if (FileCalls.RenameAt(_directory, _temporaryName, _directory, name) != 0) throw CreateError("rename to", $"{Path}/{name}");
+        if (FileCalls.Sync(_directory) != 0) throw CreateError("sync", Path);
     }
 
     /// <summary>Renames a corrupt file to NAME.unreadable, so that it is kept but no longer used.</summary>
     public void Quarantine(string name)
     {
-        if (Posix.RenameAt(_directory, name, _directory, $"{name}.unreadable") != 0 && Libc.Errno != Posix.Enoent) throw CreateError("rename", $"{Path}/{name}");
+        if (FileCalls.RenameAt(_directory, name, _directory, $"{name}.unreadable") != 0 && Libc.Errno != Libc.Enoent) throw CreateError("rename", $"{Path}/{name}");
     }
 
     /// <summary>Releases the lock.</summary>
@@ -91,7 +92,7 @@ internal sealed class DurableDirectory : IDisposable
     {
         if (_lock >= 0)
         {
-            _ = Posix.Lock(_lock, Posix.Unlock);   // unlock explicitly, because a forked child shares the descriptor until it calls exec
+            _ = FileCalls.Lock(_lock, FileCalls.Unlock);   // unlock explicitly, because a forked child shares the descriptor until it calls exec
             _ = Libc.Close(_lock);
         }
 
@@ -100,28 +101,28 @@ internal sealed class DurableDirectory : IDisposable
 
     private void Create(string path)
     {
-        if (Posix.MakeDirectory(path, Posix.OwnerDirectory) == 0 || Libc.Errno == Posix.Eexist) return;
+        if (FileCalls.MakeDirectory(path, FileCalls.OwnerDirectory) == 0 || Libc.Errno == Libc.Eexist) return;
         var errno = Libc.Errno;
         var parent = System.IO.Path.GetDirectoryName(path);
-        if (errno != Posix.Enoent || string.IsNullOrEmpty(parent)) throw CreateError("create the state directory", path, errno);
+        if (errno != Libc.Enoent || string.IsNullOrEmpty(parent)) throw CreateError("create the state directory", path, errno);
         Create(parent);
-        if (Posix.MakeDirectory(path, Posix.OwnerDirectory) != 0 && Libc.Errno != Posix.Eexist) throw CreateError("create the state directory", path);
+        if (FileCalls.MakeDirectory(path, FileCalls.OwnerDirectory) != 0 && Libc.Errno != Libc.Eexist) throw CreateError("create the state directory", path);
     }
 
     private bool TryLock(out string owner)
     {
         owner = "";
-        _lock = Posix.OpenAt(_directory, LockName, Posix.ReadWrite | Posix.Create | Posix.NoFollow | Posix.CloseOnExec, Posix.OwnerFile);
+        _lock = FileCalls.OpenAt(_directory, LockName, FileCalls.ReadWrite | FileCalls.Create | FileCalls.NoFollow | FileCalls.CloseOnExec, FileCalls.OwnerFile);
         if (_lock < 0) throw CreateError("open the lock file", $"{Path}/{LockName}");
-        if (Posix.Lock(_lock, Posix.LockExclusive | Posix.LockNonblocking) != 0)
+        if (FileCalls.Lock(_lock, FileCalls.LockExclusive | FileCalls.LockNonblocking) != 0)
         {
-            if (Libc.Errno != Posix.Ewouldblock) throw CreateError("lock", $"{Path}/{LockName}");
-            owner = Posix.ReadText(_lock);
+            if (Libc.Errno != Libc.Ewouldblock) throw CreateError("lock", $"{Path}/{LockName}");
+            owner = FileCalls.ReadText(_lock);
             return false;
         }
 
         var text = Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{Environment.ProcessId}\n"));
-        return Posix.Truncate(_lock, 0) == 0 && Posix.TryWrite(_lock, text) ? true : throw CreateError("write the lock file", $"{Path}/{LockName}");
+        return FileCalls.Truncate(_lock, 0) == 0 && FileCalls.TryWrite(_lock, text) ? true : throw CreateError("write the lock file", $"{Path}/{LockName}");
     }
 
     private StateException CreateError(string action, string path) => CreateError(action, path, Libc.Errno);

@@ -36,14 +36,16 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
     private readonly MirroredFile<QuorumRecord> _records;
     private readonly MirroredFile<TableRecord> _tables;
     private readonly PersistenceThread _thread;
+    private readonly Action _onWriteFailed;
     private readonly RecordWriter<QuorumRecord> _recordWriter;
     private readonly RecordWriter<TableRecord> _tableWriter;
     private ulong _reserved;
     private ulong? _used;
     private bool _isDisposed;
 
-    private StateDirectory(DurableDirectory directory, bool acceptNewIdentity, TimeProvider time)
+    private StateDirectory(DurableDirectory directory, bool acceptNewIdentity, TimeProvider time, Action onWriteFailed)
     {
+        _onWriteFailed = onWriteFailed;
         _directory = directory;
         _reservations = new MirroredFile<Reservation>(directory, "ring", ReservationFile);
         _records = new MirroredFile<QuorumRecord>(directory, "quorum", QuorumFile);
@@ -58,7 +60,7 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
         Reserve(RingSequence);   // repairs both files or fails the start; more is reserved only when a ring forms, so a crash loop uses up no numbers
         QuorumRecord = LoadRecord(acceptNewIdentity);
         Tables = LoadTables(acceptNewIdentity);
-        _thread = new PersistenceThread(() => WriteFailed?.Invoke());
+        _thread = new PersistenceThread(_onWriteFailed);
         (_recordWriter, _tableWriter) = (new RecordWriter<QuorumRecord>(_thread, _records), new RecordWriter<TableRecord>(_thread, _tables));
     }
 
@@ -74,12 +76,10 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
     /// <summary>A warning for the operator about loading the state, such as an unreadable copy; null if there is none.</summary>
     public string? Warning { get; private set; }
 
-    /// <summary>Called on the persistence thread for each failed write. Must not throw or block.</summary>
-    public Action? WriteFailed { get; set; }
-
     /// <summary>Creates (mode 0700) or opens the directory, locks it and loads the newest state.</summary>
+    /// <param name="onWriteFailed">Called for each failed write, usually on the persistence thread. Must not throw or block.</param>
     /// <exception cref="StateException">The directory is locked by another daemon or unreadable (exit code 65), or not writable (74). The message gives the path, the cause and the fix.</exception>
-    public static StateDirectory Open(string path, bool acceptNewIdentity, TimeProvider? time = null)
+    public static StateDirectory Open(string path, bool acceptNewIdentity, TimeProvider? time = null, Action? onWriteFailed = null)
     {
         path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
         var directory = DurableDirectory.Open(path, "ring.new", Consequence, out var owner)
@@ -87,7 +87,7 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
                 + "Fix: stop the other daemon, or give each daemon its own --state-dir.");
         try
         {
-            return new StateDirectory(directory, acceptNewIdentity, time ?? TimeProvider.System);
+            return new StateDirectory(directory, acceptNewIdentity, time ?? TimeProvider.System, onWriteFailed ?? (static () => { }));
         }
         catch (StateException)
         {
@@ -143,9 +143,9 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
             _records, acceptNewIdentity, "the voting configuration that this node agreed to is unknown", "it could help form a second quorate partition (split brain)",
             "both quorum files were unreadable; starting without them as requested (--accept-new-identity). They are kept as *.unreadable.");
         WarnIfCopyLost(_records);
-        if (newest?.Voting.ProtocolVersion > QuorumOptions.NewestRules)
+        if (newest?.Voting.ProtocolVersion > ProtocolVersions.Newest)
         {
-            throw new StateException(ExitCode.BadState, $"{_directory.Path}: the cluster uses protocol version {newest.Voting.ProtocolVersion}, but this release supports only versions up to {QuorumOptions.NewestRules}. "
+            throw new StateException(ExitCode.BadState, $"{_directory.Path}: the cluster uses protocol version {newest.Voting.ProtocolVersion}, but this release supports only versions up to {ProtocolVersions.Newest}. "
                 + "The daemon does not start, because it could not take part in the cluster. Fix: reinstall the newer release.");
         }
 
@@ -196,7 +196,7 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
         }
         catch (StateException)
         {
-            WriteFailed?.Invoke();   // the larger reservation stays valid, and the next run continues after it
+            _onWriteFailed();   // the larger reservation stays valid, and the next run continues after it
         }
     }
 

@@ -1,3 +1,5 @@
+using Membership.Requests;
+
 namespace Membership.Daemon.Streams;
 
 /// <summary>Records whether and why the daemon disconnected a slow client. Thread-safe.</summary>

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Membership.Cpg;
 using Membership.Daemon.Ring;
+using Membership.Requests;
 using Membership.Totem;
 
 namespace Membership.Daemon.Streams;

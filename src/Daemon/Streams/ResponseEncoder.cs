@@ -47,7 +47,7 @@ internal abstract class ResponseEncoder
     /// <summary>The bytes encoded so far. Valid until <see cref="Clear"/> is called.</summary>
     public ReadOnlyMemory<byte> Response => _bytes.AsMemory(LengthPrefixBytes, Length - LengthPrefixBytes);
 
-    /// <summary>The encoded response with a length prefix, as <see cref="Lanes.FastPathConnection{T}"/> sends it.</summary>
+    /// <summary>The encoded response with a length prefix, as <see cref="FastPath.FastPathConnection{T}"/> sends it.</summary>
     public ReadOnlyMemory<byte> LengthPrefixedResponse
     {
         get

@@ -1,3 +1,5 @@
+using Membership.Requests;
+
 namespace Membership.Daemon.Streams;
 
 /// <summary>A history entry with a consecutive revision number.</summary>

@@ -38,26 +38,20 @@ internal sealed class DaemonTelemetry : IDaemonModule, IAsyncDisposable
     /// <summary>The URL of the HTTP endpoint, or null if it is disabled.</summary>
     public Uri? Page => _page?.Address;
 
-    /// <summary>Sets the handler for additional paths on the HTTP endpoint, if the endpoint is enabled.</summary>
-    /// <param name="handler">Handles a request, or returns false if it does not serve that path.</param>
-    public void SetFallbackHandler(Func<HttpContext, Task<bool>> handler)
-    {
-        if (_page is not null) _page.FallbackHandler = handler;
-    }
-
     /// <summary>Starts the telemetry components that are configured.</summary>
     /// <param name="identity">The identity and configuration of this daemon.</param>
     /// <param name="source">The source of telemetry snapshots.</param>
     /// <param name="clock">The ring thread's clock.</param>
     /// <param name="page">The listen address of the HTTP endpoint, or null to disable it.</param>
+    /// <param name="fallback">Handles the other paths of the HTTP endpoint, and returns false for a path that it does not serve.</param>
     /// <exception cref="StartException">The daemon cannot listen on the HTTP address.</exception>
-    public static async Task<DaemonTelemetry> StartAsync(DaemonIdentity identity, TelemetrySource source, MonotonicClock clock, IPEndPoint? page, ILoggerFactory loggers)
+    public static async Task<DaemonTelemetry> StartAsync(DaemonIdentity identity, TelemetrySource source, MonotonicClock clock, IPEndPoint? page, ILoggerFactory loggers, Func<HttpContext, Task<bool>>? fallback = null)
     {
         var logger = loggers.CreateLogger("membershipd");
         if (page is null) return new DaemonTelemetry(identity, source, clock, null, logger);
         try
         {
-            var server = await PageServer.StartAsync(page, source, identity.Configuration, loggers);
+            var server = await PageServer.StartAsync(page, source, identity.Configuration, loggers, fallback);
             return new DaemonTelemetry(identity, source, clock, server, logger);
         }
         catch (Exception error) when (error is IOException or System.Net.Sockets.SocketException)

@@ -2,6 +2,7 @@ using System.Globalization;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Views;
 using Membership.Grpc.Server.Services;
+using Membership.Web;
 
 namespace Membership.Daemon.Telemetry;
 

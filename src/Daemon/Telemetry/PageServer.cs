@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using Membership.Daemon.Configuration;
 using Membership.Grpc.Server;
+using Membership.Web;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -13,7 +14,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>The daemon's read-only HTTP endpoint. Serves /metrics, /livez, /readyz and /healthz, which expose no names from application data, plus the paths that <see cref="FallbackHandler"/> handles.</summary>
+/// <summary>The daemon's read-only HTTP endpoint. Serves /metrics, /livez, /readyz and /healthz, which expose no names from application data, plus the paths that a fallback handler serves.</summary>
 /// <remarks>There is no authentication, so anyone who can reach the address can read it. Bind it to loopback or a management network.</remarks>
 internal sealed class PageServer : IAsyncDisposable
 {
@@ -22,9 +23,11 @@ internal sealed class PageServer : IAsyncDisposable
     private readonly WebApplication _app;
     private readonly HostHeaderAllowList _hosts;
     private readonly bool _showsReasons;
+    private readonly Func<HttpContext, Task<bool>>? _fallback;
 
-    private PageServer(WebApplication app, IPEndPoint address, CurrentConfiguration current)
+    private PageServer(WebApplication app, IPEndPoint address, CurrentConfiguration current, Func<HttpContext, Task<bool>>? fallback)
     {
+        _fallback = fallback;
         _app = app;
         _hosts = HostHeaderAllowList.Create(current);
         _showsReasons = current.Value.Api.PageShows == PageShows.Reasons;
@@ -34,13 +37,10 @@ internal sealed class PageServer : IAsyncDisposable
     /// <summary>The base URL of the HTTP endpoint.</summary>
     public Uri Address { get; }
 
-    /// <summary>Handles requests for all other paths, and returns false if the path is unknown. Set once the rest of the daemon has started.</summary>
-    public Func<HttpContext, Task<bool>> FallbackHandler { get; set; } = static _ => Task.FromResult(false);
-
     /// <summary>Starts the HTTP server on the given address.</summary>
     /// <exception cref="IOException">The address is in use or is not assigned to this host.</exception>
     public static async Task<PageServer> StartAsync(
-        IPEndPoint address, TelemetrySource source, CurrentConfiguration current, ILoggerFactory loggers)
+        IPEndPoint address, TelemetrySource source, CurrentConfiguration current, ILoggerFactory loggers, Func<HttpContext, Task<bool>>? fallback = null)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Services.AddSingleton(loggers);
@@ -51,7 +51,7 @@ internal sealed class PageServer : IAsyncDisposable
         var app = builder.Build();
         try
         {
-            var server = new PageServer(app, address, current);
+            var server = new PageServer(app, address, current, fallback);
             app.Run(context => server.HandleRequestAsync(context, source));
             await app.StartAsync();
             return server;
@@ -90,7 +90,7 @@ internal sealed class PageServer : IAsyncDisposable
         var path = context.Request.Path.Value;
         if (path is not ("/metrics" or "/livez" or "/readyz" or "/healthz"))
         {
-            if (!await FallbackHandler(context)) await WriteAsync(context, StatusCodes.Status404NotFound, "not found; the available paths are /metrics, /livez, /readyz and /healthz\n");
+            if (_fallback is null || !await _fallback(context)) await WriteAsync(context, StatusCodes.Status404NotFound, "not found; the available paths are /metrics, /livez, /readyz and /healthz\n");
             return;
         }
         if (!HttpMethods.IsGet(context.Request.Method) && !HttpMethods.IsHead(context.Request.Method))

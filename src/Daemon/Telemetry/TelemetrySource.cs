@@ -5,15 +5,12 @@ using Membership.Daemon.Views;
 namespace Membership.Daemon.Telemetry;
 
 /// <summary>Produces telemetry snapshots by querying the ring thread with a short timeout.</summary>
-internal sealed class TelemetrySource(DaemonIdentity identity, RingSnapshotSource<RingSample> ring, Func<ProcessSample> process)
+internal sealed class TelemetrySource(DaemonIdentity identity, RingSnapshotSource<RingSample> ring, Func<ProcessSample> process, Func<CancellationToken, Task<IReadOnlyList<V1.Problem>>> getProblems)
 {
     private TelemetrySnapshot? _last;
 
     /// <summary>The most recent snapshot, regardless of its age, or null if none has been taken yet.</summary>
     public TelemetrySnapshot? Last => Volatile.Read(ref _last);
-
-    /// <summary>Returns the current problems. Set once by the component that evaluates them.</summary>
-    public Func<CancellationToken, Task<IReadOnlyList<V1.Problem>>> ProblemProvider { get; set; } = static _ => Task.FromResult<IReadOnlyList<V1.Problem>>([]);
 
     /// <summary>Takes a snapshot. Returns null if the ring thread has never responded, or stopped before its first response.</summary>
     public async Task<TelemetrySnapshot?> TakeSnapshotAsync(CancellationToken cancellationToken)
@@ -31,7 +28,7 @@ internal sealed class TelemetrySource(DaemonIdentity identity, RingSnapshotSourc
     {
         try
         {
-            return await ProblemProvider(cancellationToken);
+            return await getProblems(cancellationToken);
         }
         catch (RingStoppedException)
         {

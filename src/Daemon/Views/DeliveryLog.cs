@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Membership.Daemon.Streams;
+using Membership.Requests;
 using Membership.Totem;
 
 namespace Membership.Daemon.Views;

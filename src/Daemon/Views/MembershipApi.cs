@@ -6,6 +6,7 @@ using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
 using Membership.Grpc.Server;
 using Membership.KeeperContract;
+using Membership.Requests;
 using Membership.Totem;
 using Microsoft.AspNetCore.Routing;
 using Proto = Membership.V1;

@@ -59,13 +59,16 @@ internal sealed class ProtoQuorum(CurrentConfiguration configuration, ProtoViews
     /// <summary>Formats the quorum reason with node names. Appends the operator command for cases that only an operator can resolve.</summary>
     public string FormatReason(QuorumState state)
     {
-        var reason = WithNames(state.Reason);
+        var reason = Format(state.Explanation);
         return state.IsQuorate || !state.Flags.Any(static flag => flag is "no-record" or "waiting-for-all") ? reason
             : $"{reason}. Start the missing nodes. Only if you are certain that they are down, run: mbr quorum cancel-wait-for-all";
     }
 
-    /// <summary>Replaces node ids with names in a message from a protocol core. Also reduces it to one bounded line, because it may quote program output from any node.</summary>
-    public string WithNames(string text) => OneLine.Sanitize(QuorumMessageText.WithNames(text, configuration.NameOf), TextLengthMax);
+    /// <summary>Formats a message of the quorum core with node names, as one bounded line.</summary>
+    public string Format(NodeText message) => OneLine.Sanitize(message.Format(configuration.NameOf), TextLengthMax);
+
+    /// <summary>Replaces node ids with names in a sentence of the resource table. Also reduces it to one bounded line, because it may quote program output from any node.</summary>
+    public string WithNames(string text) => OneLine.Sanitize(ReplicatedText.WithNames(text, configuration.NameOf), TextLengthMax);
 
     /// <summary>The maximum length of a message in characters. It is large because a reason can list every node with that node's own error text.</summary>
     private const int TextLengthMax = 8000;
@@ -74,10 +77,11 @@ internal sealed class ProtoQuorum(CurrentConfiguration configuration, ProtoViews
     public bool IsWitnessConnected => witness?.Invoke()?.Connected ?? false;
 
     /// <summary>Explains why the witness would not help this node keep quorum if other nodes failed. Returns an empty string if it would help or if no witness is configured.</summary>
-    public string DescribeWitnessProblem(QuorumState state)
+    /// <param name="localNode">How the message refers to the local node.</param>
+    public string DescribeWitnessProblem(QuorumState state, string localNode = "this node")
     {
         if (configuration.Value.Quorum.Witness is not { } settings || GetWitnessState(settings, state) is not { } witnessState || witnessState is { Connected: true, Granted: true }) return "";
-        var problem = witnessState.Connected ? "grants no votes to this partition" : "does not respond to this node";
+        var problem = witnessState.Connected ? "grants no votes to this partition" : $"does not respond to {localNode}";
         var detail = witnessState.Reason.Length > 0 ? $" ({witnessState.Reason.TrimEnd('.')})" : "";
         return $"the witness {witnessState.Address} {problem}{detail}{(state.IsQuorate ? "; the next failure may cost this partition its quorum" : "")}";
     }
@@ -88,18 +92,16 @@ internal sealed class ProtoQuorum(CurrentConfiguration configuration, ProtoViews
         if (state.Outdated.Count > 0)
         {
             var (run, be, them) = state.Outdated.Count == 1 ? ("runs", "is", "it") : ("run", "are", "them");
-            return WithNames($"{QuorumMessageText.FormatNodes([.. state.Outdated])} {run} an older version than the other nodes and {be} excluded from the cluster's decisions: upgrade {them}");
+            return Format($"{NodeText.Nodes([.. state.Outdated])} {run} an older version than the other nodes and {be} excluded from the cluster's decisions: upgrade {them}");
         }
 
         if (state.NodesBlockingUpgrade.Count == 0) return DescribeOutdatedWitness(state);
         var older = state.NodesBlockingUpgrade.Where(node => state.View!.Members.Any(member => member.Node == node)).ToList();   // The view is not null while nodes are awaited.
         var absent = state.NodesBlockingUpgrade.Except(older).ToList();
-        string[] parts =
-        [
-            .. older.Count > 0 ? [$"{QuorumMessageText.FormatNodes(older)} {(older.Count == 1 ? "runs" : "run")} an older version: upgrade {(older.Count == 1 ? "it" : "them")}"] : Array.Empty<string>(),
-            .. absent.Count > 0 ? [$"{QuorumMessageText.FormatNodes(absent)} {(absent.Count == 1 ? "has" : "have")} to join the cluster once"] : Array.Empty<string>(),
-        ];
-        return WithNames($"the cluster uses an older protocol version until every node supports the newer one; {string.Join(", and ", parts)}");
+        List<NodeText> parts = [];
+        if (older.Count > 0) parts.Add($"{NodeText.Nodes(older)} {(older.Count == 1 ? "runs" : "run")} an older version: upgrade {(older.Count == 1 ? "it" : "them")}");
+        if (absent.Count > 0) parts.Add($"{NodeText.Nodes(absent)} {(absent.Count == 1 ? "has" : "have")} to join the cluster once");
+        return Format($"the cluster uses an older protocol version until every node supports the newer one; {NodeText.Join(", and ", parts)}");
     }
 
     private string DescribeOutdatedWitness(QuorumState state) =>

@@ -55,7 +55,7 @@ internal sealed class StatusResponseBuilder(DaemonIdentity identity, ProtoViews 
             Profile = configuration.Timing.Profile,
             Boot = ProtoViews.FormatIncarnationId(identity.Incarnation.Short),
             TNs = monotonicNanoseconds,
-            ConfigurationWaits = snapshot is null ? "" : protoQuorum.WithNames(snapshot.PendingConfigurationReason),
+            ConfigurationWaits = snapshot is null ? "" : protoQuorum.Format(snapshot.PendingConfigurationReason),
             UpgradeWaits = quorum is null ? "" : protoQuorum.DescribePendingUpgrade(quorum),
             WitnessTrouble = quorum is null ? "" : protoQuorum.DescribeWitnessProblem(quorum),
             Problems = { problems },

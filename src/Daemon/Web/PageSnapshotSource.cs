@@ -1,6 +1,7 @@
 using Membership.Daemon.Resources;
 using Membership.Daemon.Views;
 using Membership.V1;
+using Membership.Web;
 
 namespace Membership.Daemon.Web;
 

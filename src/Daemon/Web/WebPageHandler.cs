@@ -6,6 +6,7 @@ using Membership.Daemon.Ring;
 using Membership.Daemon.Telemetry;
 using Membership.Daemon.WhatIf;
 using Membership.V1;
+using Membership.Web;
 using Microsoft.AspNetCore.Http;
 
 namespace Membership.Daemon.Web;
@@ -17,7 +18,7 @@ namespace Membership.Daemon.Web;
 /// <param name="json">Serializes simulation results and the event history.</param>
 /// <param name="current">The active configuration. Its node names are accepted as host names in requests.</param>
 /// <param name="stoppingToken">Cancelled when the daemon stops.</param>
-internal sealed class WebPageHandler(PageSnapshotSource source, WhatIfApi whatIf, HistoryAbility history, PageSerializer json, CurrentConfiguration current, CancellationToken stoppingToken)
+internal sealed class WebPageHandler(PageSnapshotSource source, WhatIfApi whatIf, HistoryModule history, PageSerializer json, CurrentConfiguration current, CancellationToken stoppingToken)
 {
     /// <summary>The maximum number of concurrent live streams. The limit leaves server connections free for other requests.</summary>
     public const int ReadersMax = 16;

@@ -74,7 +74,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceFeed feed) : Proto.W
             Votes = decision.Votes,
             VotesNeeded = decision.Needed,
             VotesExpected = decision.Expected,
-            QuorumReason = QuorumMessageText.WithNames(decision.Reason, nodeId => file?.Configuration.Find(nodeId)?.Name ?? node.Current.NameOf(nodeId)),
+            QuorumReason = decision.Explanation.Format(nodeId => file?.Configuration.Find(nodeId)?.Name ?? node.Current.NameOf(nodeId)),
             Notes = { notes },
             Era = known.State.Place.Era,
             Place = known.State.Place.Step,
@@ -105,7 +105,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceFeed feed) : Proto.W
     {
         var next = quorumInput.WithVoterSet(file.Configuration.VoterSet);
         var decided = QuorumRule.Decide(next);
-        if (!decided.IsQuorate) return $"The new configuration would not become active: the current members would have no quorum under it ({node.QuorumFormatter.WithNames(decided.Reason)}).";
+        if (!decided.IsQuorate) return $"The new configuration would not become active: the current members would have no quorum under it ({node.QuorumFormatter.Format(decided.Explanation)}).";
         (quorumInput, decision) = (next, decided);
         return null;
     }

@@ -1,9 +1,9 @@
 using Membership.Daemon.Configuration;
-using Membership.Daemon.Witness.Rule;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Totem;
 using Membership.V1;
+using Membership.Witness;
 
 namespace Membership.Daemon.Witness;
 

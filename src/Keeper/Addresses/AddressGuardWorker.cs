@@ -1,5 +1,6 @@
 using System.Net;
 using Membership.KeeperContract;
+using Membership.Linux;
 
 namespace Membership.Keeper.Addresses;
 
@@ -93,12 +94,12 @@ internal sealed class AddressGuardWorker(string keeperId, LeasePage lease, Actio
             var began = TimeProvider.System.GetTimestamp();
             var errno = Renew(filter, guard, all);
             mustRepeat |= errno == 0 && guard.RemainingMilliseconds > 0 && TimeProvider.System.GetElapsedTime(began) > TransactionDelayMax;
-            if (errno != 0) Fail(guard, changes, $"nftables rejected the lease guard for the address: {Posix.Describe(errno)}");
+            if (errno != 0) Fail(guard, changes, $"nftables rejected the lease guard for the address: {Libc.Describe(errno)}");
         }
 
         foreach (var leftover in all is null ? [] : _names.BuildCleanupTransactions(all, _held))
         {
-            if (filter.Commit(leftover) is not 0 and var errno) RejectChanges(changes.Where(static change => !change.IsWanted), $"cannot remove the address's nftables guard: {Posix.Describe(errno)}");
+            if (filter.Commit(leftover) is not 0 and var errno) RejectChanges(changes.Where(static change => !change.IsWanted), $"cannot remove the address's nftables guard: {Libc.Describe(errno)}");
         }
 
         foreach (var change in changes) change.Done.TrySetResult();

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Text;
+using Membership.Linux;
 
 namespace Membership.Keeper.Addresses;
 
@@ -31,7 +32,7 @@ internal sealed class InterfaceTable
         // An interrupted dump is acceptable: changes made during it also arrive as notifications.
         foreach (var (requestType, header) in new[] { (GetLink, LinkHeaderBytes), (GetAddress, AddressHeaderBytes) })
         {
-            if (kernel.Exchange(table.Read, Netlink.Message(requestType, Netlink.Request | Netlink.Dump, new byte[header])) is not (0 or Posix.Eintr) and var errno) throw new ResourceException($"cannot list the network interfaces: {Posix.Describe(errno)}");
+            if (kernel.Exchange(table.Read, Netlink.Message(requestType, Netlink.Request | Netlink.Dump, new byte[header])) is not (0 or Libc.Eintr) and var errno) throw new ResourceException($"cannot list the network interfaces: {Libc.Describe(errno)}");
         }
 
         return table;

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Net.Sockets;
+using Membership.Linux;
 
 namespace Membership.Keeper.Addresses;
 
@@ -74,7 +75,7 @@ internal sealed class Netlink(int protocol) : IDisposable
         }
     }
 
-    /// <summary>Sends messages in one datagram and waits for the responses. Returns 0 or the first errno. <see cref="Posix.Eintr"/> means that a dump may be incomplete because of a concurrent change.</summary>
+    /// <summary>Sends messages in one datagram and waits for the responses. Returns 0 or the first errno. <see cref="Libc.Eintr"/> means that a dump may be incomplete because of a concurrent change.</summary>
     public int Exchange(params ReadOnlySpan<byte[]> messages) => Exchange(static (_, _) => { }, messages);
 
     /// <param name="onResponse">Called with the type and body of each response that carries data.</param>
@@ -110,7 +111,7 @@ internal sealed class Netlink(int protocol) : IDisposable
             return e.NativeErrorCode;
         }
 
-        return isInterrupted ? Posix.Eintr : 0;
+        return isInterrupted ? Libc.Eintr : 0;
     }
 
     public void Dispose() => _socket.Dispose();
@@ -119,9 +120,9 @@ internal sealed class Netlink(int protocol) : IDisposable
     /// <exception cref="ResourceException">The socket cannot be opened.</exception>
     public static Socket Open(int protocol, int groups)
     {
-        var descriptor = Posix.OpenNetlink(protocol, groups);
+        var descriptor = Libc.OpenNetlink(protocol, groups);
         // .NET cannot create a netlink socket, but it can wrap an existing one.
-        return descriptor >= 0 ? new Socket(new SafeSocketHandle(descriptor, ownsHandle: true)) : throw new ResourceException($"cannot open a netlink socket: {Posix.Describe(Posix.Errno)}");
+        return descriptor >= 0 ? new Socket(new SafeSocketHandle(descriptor, ownsHandle: true)) : throw new ResourceException($"cannot open a netlink socket: {Libc.Describe(Libc.Errno)}");
     }
 
     private static byte[] Concatenate(ReadOnlySpan<byte[]> parts)

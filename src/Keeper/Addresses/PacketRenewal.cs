@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Security.Cryptography;
+using Membership.Linux;
 
 namespace Membership.Keeper.Addresses;
 
@@ -36,7 +37,7 @@ internal sealed class PacketRenewal : IDisposable
             socket.SetRawSocketOption(SocketLevel, MarkOption, BitConverter.GetBytes(mark));
             socket.Bind(new LinkEndPoint(protocol: 0, GuardTable.Loopback));
             if (filter.Commit(GuardTable.Transaction(table.BuildRenewalChain(mark))) is not 0 and var errno)
-                throw new ResourceException(Posix.Describe(errno));
+                throw new ResourceException(Libc.Describe(errno));
             return new PacketRenewal(filter, table, socket);
         }
         catch (Exception e) when (e is SocketException or ResourceException)

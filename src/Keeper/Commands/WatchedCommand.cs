@@ -1,13 +1,12 @@
 using System.Net.Sockets;
-using System.Runtime.InteropServices;
 using System.Text;
-using Membership.Keeper.Processes;
+using Membership.Linux;
 using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Keeper.Commands;
 
 /// <summary>Supervises one <c>mbr lock run</c> command, given its cgroup, the <c>cgroup.kill</c> file that its user opened, and its deadline.</summary>
-internal sealed unsafe partial class WatchedCommand : IDisposable
+internal sealed unsafe class WatchedCommand : IDisposable
 {
     /// <summary>The maximum length of a cgroup name in bytes.</summary>
     private const int NameBytesMax = 4096;
@@ -60,7 +59,7 @@ internal sealed unsafe partial class WatchedCommand : IDisposable
 
     private static void Close(List<int> descriptors)
     {
-        foreach (var descriptor in descriptors) _ = Posix.Close(descriptor);
+        foreach (var descriptor in descriptors) _ = Libc.Close(descriptor);
     }
 
     /// <summary>Reads the deadline. An unreadable deadline counts as already passed.</summary>
@@ -92,17 +91,14 @@ internal sealed unsafe partial class WatchedCommand : IDisposable
     private bool Kill()
     {
         var one = (byte)'1';
-        return Posix.Write(_passed[0], &one, 1) == 1;
+        return Libc.Write(_passed[0], &one, 1) == 1;
     }
 
     /// <summary>Returns whether the descriptor and the path refer to the same file, by comparing device and inode.</summary>
     private static bool IsSameFile(int descriptor, string path)
     {
         byte* one = stackalloc byte[StatusBytes], other = stackalloc byte[StatusBytes];
-        return Statx(descriptor, "", AtEmptyPath, InodeNumber, one) == 0 && Statx(-1, path, 0, InodeNumber, other) == 0
+        return FileCalls.Statx(descriptor, "", AtEmptyPath, InodeNumber, one) == 0 && FileCalls.Statx(-1, path, 0, InodeNumber, other) == 0
             && *(long*)(one + InodeOffset) == *(long*)(other + InodeOffset) && *(long*)(one + DeviceOffset) == *(long*)(other + DeviceOffset);
     }
-
-    [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Statx(int folder, string path, int flags, uint mask, byte* status);
 }

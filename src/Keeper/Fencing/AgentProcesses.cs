@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
 using Membership.Keeper.Processes;
+using Membership.Linux;
 
 namespace Membership.Keeper.Fencing;
 
@@ -71,7 +72,7 @@ internal sealed class AgentProcesses
         }
         finally
         {
-            _ = Posix.Close(reading);
+            _ = Libc.Close(reading);
         }
     }
 
@@ -81,7 +82,7 @@ internal sealed class AgentProcesses
         _isAborted = true;
         Interlocked.MemoryBarrier();   // Either this method sees the new process, or the starting thread sees the flag.
         foreach (var leader in _leaders) leader.Kill();
-        if (_group is not null) ProcessFamily.Signal(_group.ListProcessKeys(), Posix.SignalKill);
+        if (_group is not null) ProcessFamily.Signal(_group.ListProcessKeys(), ProcessCalls.SignalKill);
     }
 
     /// <summary>Kills all agents and their descendants, waits for them to exit, and removes the cgroup.</summary>
@@ -110,9 +111,9 @@ internal sealed class AgentProcesses
     {
         var bytes = Encoding.UTF8.GetBytes(input);
         if (bytes.Length > InputBytesMax) throw new ResourceException($"the fence agent's parameters exceed {InputBytesMax} bytes");
-        if (!Posix.TryMakePipe(out var reading, out var writing)) throw new ResourceException($"cannot create a pipe for the fence agent's parameters: {Posix.Describe(Posix.Errno)}");
-        fixed (byte* text = bytes) _ = Posix.Write(writing, text, (nuint)bytes.Length);
-        _ = Posix.Close(writing);
+        if (!FileCalls.TryMakePipe(out var reading, out var writing)) throw new ResourceException($"cannot create a pipe for the fence agent's parameters: {Libc.Describe(Libc.Errno)}");
+        fixed (byte* text = bytes) _ = Libc.Write(writing, text, (nuint)bytes.Length);
+        _ = Libc.Close(writing);
         return reading;
     }
 
@@ -122,7 +123,7 @@ internal sealed class AgentProcesses
         /// <summary>Kills the process and its process group. Does nothing if the PID has been reused.</summary>
         public void Kill()
         {
-            if (ProcessEntry.Read(Process.Id)?.Key == Process) _ = Posix.Kill(-Process.Id, Posix.SignalKill);
+            if (ProcessEntry.Read(Process.Id)?.Key == Process) _ = ProcessCalls.Kill(-Process.Id, ProcessCalls.SignalKill);
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Text;
+using Membership.Linux;
 using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Keeper.Fencing;
@@ -15,10 +16,10 @@ internal static class SecretFile
     public static string Read(string path)
     {
         // Open without blocking, in case the path is a named pipe.
-        using var file = new SafeFileHandle(Posix.Open(path, Posix.ReadOnly | Posix.Nonblocking | Posix.CloseOnExec, 0), ownsHandle: true);
-        if (file.IsInvalid) throw new ResourceException($"cannot read secret file {path}: {Posix.Describe(Posix.Errno)}");
-        if (Posix.GetOwnerAndMode((int)file.DangerousGetHandle()) is not var (owner, mode)) throw new ResourceException($"secret file {path} is not a regular file");
-        if (owner != Root && owner != Posix.GetEffectiveUserId()) throw new ResourceException($"secret file {path} is owned by another user. Run: chown root {path}");
+        using var file = new SafeFileHandle(FileCalls.Open(path, FileCalls.ReadOnly | FileCalls.Nonblocking | FileCalls.CloseOnExec, 0), ownsHandle: true);
+        if (file.IsInvalid) throw new ResourceException($"cannot read secret file {path}: {Libc.Describe(Libc.Errno)}");
+        if (FileCalls.GetOwnerAndMode((int)file.DangerousGetHandle()) is not var (owner, mode)) throw new ResourceException($"secret file {path} is not a regular file");
+        if (owner != Root && owner != ProcessCalls.GetEffectiveUserId()) throw new ResourceException($"secret file {path} is owned by another user. Run: chown root {path}");
         if ((mode & ForbiddenModeBits) != 0) throw new ResourceException($"secret file {path} has permissions that are too open. Run: chmod 600 {path}");
 
         var bytes = new byte[BytesMax + 1];

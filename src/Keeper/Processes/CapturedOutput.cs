@@ -1,3 +1,5 @@
+using Membership.Linux;
+
 namespace Membership.Keeper.Processes;
 
 /// <summary>Reads the output of a resource's processes into its log. It uses a named pipe, so that a restarted keeper can reopen it.</summary>
@@ -47,17 +49,17 @@ internal sealed unsafe class CapturedOutput : IDisposable
     }
 
     /// <summary>Reads output until the given descriptor becomes readable. Blocks, so it needs a dedicated thread.</summary>
-    /// <param name="stopDescriptor">A pidfd from <see cref="Posix.OpenProcess"/>, which becomes readable when the process exits, or an eventfd from <see cref="Posix.OpenEventFd"/>.</param>
+    /// <param name="stopDescriptor">A pidfd from <see cref="ProcessCalls.OpenProcess"/>, which becomes readable when the process exits, or an eventfd from <see cref="Libc.OpenEventFd"/>.</param>
     public void ReadUntil(int stopDescriptor)
     {
-        var entries = stackalloc Posix.PollEntry[2];
-        entries[0] = new Posix.PollEntry { Descriptor = stopDescriptor, Events = Posix.PollIn };
-        entries[1] = new Posix.PollEntry { Descriptor = _pipe, Events = Posix.PollIn };
+        var entries = stackalloc Libc.PollEntry[2];
+        entries[0] = new Libc.PollEntry { Descriptor = stopDescriptor, Events = Libc.PollIn };
+        entries[1] = new Libc.PollEntry { Descriptor = _pipe, Events = Libc.PollIn };
         do
         {
             entries[0].ReturnedEvents = entries[1].ReturnedEvents = 0;
             var isFlooded = IsFlooded;
-            _ = Posix.Poll(entries, 2, isFlooded ? PauseMilliseconds : -1);
+            _ = Libc.Poll(entries, 2, isFlooded ? PauseMilliseconds : -1);
             if (entries[1].ReturnedEvents != 0) Drain();
             else if (isFlooded) WriteSuppressedTail();
             if (isFlooded) Thread.Sleep(1);   // Let the pipe fill up, so that a flood does not occupy a whole CPU.
@@ -88,7 +90,7 @@ internal sealed unsafe class CapturedOutput : IDisposable
                 var total = 0;
                 while (total < BytesPerDrainMax && _pipe >= 0)
                 {
-                    var read = (int)Posix.Read(_pipe, buffer, BufferBytes);
+                    var read = (int)Libc.Read(_pipe, buffer, BufferBytes);
                     if (read <= 0) break;
                     _log.Add(new ReadOnlySpan<byte>(buffer, read));
                     total += read;
@@ -108,7 +110,7 @@ internal sealed unsafe class CapturedOutput : IDisposable
             if (_pipe < 0) return;
             _log.Flush();
             _log.Dispose();
-            _ = Posix.Close(_pipe);
+            _ = Libc.Close(_pipe);
             _pipe = -1;
             File.Delete(Path);
         }

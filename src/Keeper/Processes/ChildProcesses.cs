@@ -1,3 +1,5 @@
+using Membership.Linux;
+
 namespace Membership.Keeper.Processes;
 
 /// <summary>Spawns child processes and reaps every child that exits, including orphans reparented to the keeper.</summary>
@@ -34,13 +36,13 @@ internal sealed class ChildProcesses
     }
 
     private static string DescribeSpawnError(SpawnRequest program, int errno) =>
-        errno == Posix.Enoent && !Directory.Exists(program.Directory) ? $"directory {program.Directory} not found" : Posix.Describe(errno);
+        errno == Libc.Enoent && !Directory.Exists(program.Directory) ? $"directory {program.Directory} not found" : Libc.Describe(errno);
 
     private void RunReaper()
     {
         while (true)
         {
-            var process = Posix.WaitForAnyChild();
+            var process = ProcessCalls.WaitForAnyChild();
             if (process == 0)
             {
                 _childStarted.Wait();
@@ -51,7 +53,7 @@ internal sealed class ChildProcesses
             int status;
             lock (_gate)
             {
-                status = Posix.Reap(process);
+                status = ProcessCalls.Reap(process);
                 _started.Remove(process, out exited);
             }
 

@@ -1,4 +1,5 @@
 using System.Text;
+using Membership.Linux;
 
 namespace Membership.Keeper.Processes;
 
@@ -36,7 +37,7 @@ internal sealed class CommandOutputPipe : IDisposable
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException)
         {
-            _ = Posix.Kill(-process.Id, Posix.SignalKill);
+            _ = ProcessCalls.Kill(-process.Id, ProcessCalls.SignalKill);
         }
 
         _ = Drain();
@@ -45,7 +46,7 @@ internal sealed class CommandOutputPipe : IDisposable
 
     public void Dispose()
     {
-        _ = Posix.Close(_pipe);
+        _ = Libc.Close(_pipe);
         File.Delete(Path);
     }
 
@@ -54,7 +55,7 @@ internal sealed class CommandOutputPipe : IDisposable
     {
         var chunk = stackalloc byte[ChunkBytes];
         var total = 0;
-        while (total < OutputBytesMax && (int)Posix.Read(_pipe, chunk, ChunkBytes) is > 0 and var read)
+        while (total < OutputBytesMax && (int)Libc.Read(_pipe, chunk, ChunkBytes) is > 0 and var read)
         {
             _output.AddRange(new ReadOnlySpan<byte>(chunk, read));
             if (_output.Count > OutputBytesMax) _output.RemoveRange(0, _output.Count - (OutputBytesMax / 2));

@@ -1,4 +1,5 @@
 using System.Text;
+using Membership.Linux;
 
 namespace Membership.Keeper.Processes;
 
@@ -45,11 +46,11 @@ internal sealed class FileSystemProber
     /// <summary>Reads the start of a file. For a script, returns the interpreter on its <c>#!</c> line, which the kernel must also read.</summary>
     private static unsafe string? ReadInterpreter(string path)
     {
-        var file = Posix.Open(path, Posix.ReadOnly | Posix.CloseOnExec, 0);
+        var file = FileCalls.Open(path, FileCalls.ReadOnly | FileCalls.CloseOnExec, 0);
         if (file < 0) return null;
         var bytes = stackalloc byte[BytesRead];
-        var length = (int)Posix.Read(file, bytes, BytesRead);
-        _ = Posix.Close(file);
+        var length = (int)Libc.Read(file, bytes, BytesRead);
+        _ = Libc.Close(file);
         var line = new ReadOnlySpan<byte>(bytes, Math.Max(length, 0));
         if (!line.StartsWith("#!"u8)) return null;
         line = line[2..].TrimStart(" \t"u8);

@@ -1,3 +1,5 @@
+using Membership.Linux;
+
 namespace Membership.Keeper.Processes;
 
 /// <summary>Opens the keeper's end of a named pipe (FIFO) that child processes open by path.</summary>
@@ -10,10 +12,10 @@ internal static class NamedPipe
     /// <exception cref="ResourceException">The pipe cannot be created or opened.</exception>
     public static int Open(string path)
     {
-        if (Posix.MakeFifo(path, Posix.OwnerFile) != 0 && Posix.Errno != Posix.Eexist) throw new ResourceException($"cannot create the pipe {path}: {Posix.Describe(Posix.Errno)}");
-        var pipe = Posix.Open(path, Posix.ReadWrite | Posix.Nonblocking | Posix.CloseOnExec, 0);
-        if (pipe < 0) throw new ResourceException($"cannot open the pipe {path}: {Posix.Describe(Posix.Errno)}");
-        Posix.SetPipeCapacity(pipe, BytesMax);
+        if (FileCalls.MakeFifo(path, FileCalls.OwnerFile) != 0 && Libc.Errno != Libc.Eexist) throw new ResourceException($"cannot create the pipe {path}: {Libc.Describe(Libc.Errno)}");
+        var pipe = FileCalls.Open(path, FileCalls.ReadWrite | FileCalls.Nonblocking | FileCalls.CloseOnExec, 0);
+        if (pipe < 0) throw new ResourceException($"cannot open the pipe {path}: {Libc.Describe(Libc.Errno)}");
+        FileCalls.SetPipeCapacity(pipe, BytesMax);
         return pipe;
     }
 }

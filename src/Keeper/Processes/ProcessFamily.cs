@@ -1,4 +1,5 @@
 using System.Text;
+using Membership.Linux;
 
 namespace Membership.Keeper.Processes;
 
@@ -39,10 +40,10 @@ internal sealed class ProcessFamily(string marker, ProcessKey? leader, ControlGr
         var interval = InitialPollInterval;
         var remaining = ListRunning();
         var hadProcesses = remaining.Count > 0;
-        if (sendSigterm) Signal(remaining, Posix.SignalTerminate);
+        if (sendSigterm) Signal(remaining, ProcessCalls.SignalTerminate);
         while (remaining.Count > 0)
         {
-            if (shouldKill()) Signal(remaining, Posix.SignalKill);
+            if (shouldKill()) Signal(remaining, ProcessCalls.SignalKill);
             onPoll();
             await Task.Delay(interval);
             interval = interval * 2 < PollIntervalMax ? interval * 2 : PollIntervalMax;
@@ -57,10 +58,10 @@ internal sealed class ProcessFamily(string marker, ProcessKey? leader, ControlGr
     {
         foreach (var process in processes)
         {
-            var descriptor = Posix.OpenProcess(process.Id);
+            var descriptor = ProcessCalls.OpenProcess(process.Id);
             if (descriptor < 0) continue;
-            if (ProcessEntry.Read(process.Id)?.Key == process) Posix.Signal(descriptor, signal);
-            _ = Posix.Close(descriptor);
+            if (ProcessEntry.Read(process.Id)?.Key == process) ProcessCalls.Signal(descriptor, signal);
+            _ = Libc.Close(descriptor);
         }
     }
 

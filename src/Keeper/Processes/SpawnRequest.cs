@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Membership.Linux;
 
 namespace Membership.Keeper.Processes;
 
@@ -16,36 +17,36 @@ internal sealed unsafe record SpawnRequest(IReadOnlyList<string> Command, string
     /// <summary>Spawns the program and returns its PID once it is executing. On failure, returns 0 and sets the errno.</summary>
     public int Spawn(out int errno)
     {
-        var actions = stackalloc byte[Posix.OpaqueBytes];
-        var attributes = stackalloc byte[Posix.OpaqueBytes];
-        var signals = stackalloc byte[Posix.OpaqueBytes];
-        _ = Posix.InitializeFileActions(actions);
-        _ = Posix.InitializeAttributes(attributes);
+        var actions = stackalloc byte[ProcessCalls.OpaqueBytes];
+        var attributes = stackalloc byte[ProcessCalls.OpaqueBytes];
+        var signals = stackalloc byte[ProcessCalls.OpaqueBytes];
+        _ = ProcessCalls.InitializeFileActions(actions);
+        _ = ProcessCalls.InitializeAttributes(attributes);
         var arguments = AllocateStrings(Command);
         var environment = AllocateStrings(Environment);
         try
         {
-            if (Input is { } input) _ = Posix.AddDuplicate(actions, input, 0);
-            else _ = Posix.AddOpen(actions, 0, "/dev/null", Posix.ReadOnly, 0);
+            if (Input is { } input) _ = ProcessCalls.AddDuplicate(actions, input, 0);
+            else _ = ProcessCalls.AddOpen(actions, 0, "/dev/null", FileCalls.ReadOnly, 0);
             // Open for reading too, so that the program blocks instead of getting SIGPIPE while no keeper is reading.
-            _ = Posix.AddOpen(actions, 1, Output, Posix.ReadWrite, 0);
-            _ = Posix.AddDuplicate(actions, 1, 2);
-            _ = Posix.AddChangeDirectory(actions, Directory);
-            _ = Posix.FillSignalSet(signals);
-            _ = Posix.SetDefaultSignals(attributes, signals);
-            _ = Posix.ClearSignalSet(signals);
-            _ = Posix.SetBlockedSignals(attributes, signals);
-            _ = Posix.SetSpawnFlags(attributes, Posix.SpawnResetSignalsAndSession);
+            _ = ProcessCalls.AddOpen(actions, 1, Output, FileCalls.ReadWrite, 0);
+            _ = ProcessCalls.AddDuplicate(actions, 1, 2);
+            _ = ProcessCalls.AddChangeDirectory(actions, Directory);
+            _ = ProcessCalls.FillSignalSet(signals);
+            _ = ProcessCalls.SetDefaultSignals(attributes, signals);
+            _ = ProcessCalls.ClearSignalSet(signals);
+            _ = ProcessCalls.SetBlockedSignals(attributes, signals);
+            _ = ProcessCalls.SetSpawnFlags(attributes, ProcessCalls.SpawnResetSignalsAndSession);
             int process;
-            errno = Posix.Spawn(&process, Command[0], actions, attributes, arguments, environment);
+            errno = ProcessCalls.Spawn(&process, Command[0], actions, attributes, arguments, environment);
             return errno == 0 ? process : 0;
         }
         finally
         {
             Free(arguments);
             Free(environment);
-            _ = Posix.DestroyAttributes(attributes);
-            _ = Posix.DestroyFileActions(actions);
+            _ = ProcessCalls.DestroyAttributes(attributes);
+            _ = ProcessCalls.DestroyFileActions(actions);
         }
     }
 

@@ -1,4 +1,5 @@
 using Membership.Keeper.Processes;
+using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
 
@@ -92,7 +93,7 @@ internal sealed class HookResource(HookSettings settings, string marker, bool ha
             }
             catch (Exception late) when (late is TimeoutException or OperationCanceledException)
             {
-                _ = Posix.Kill(-process.Id, Posix.SignalKill);
+                _ = ProcessCalls.Kill(-process.Id, ProcessCalls.SignalKill);
                 log($"{command[0]} timed out and was killed{output.LastOutputSuffix}");
                 cancellationToken.ThrowIfCancellationRequested();
             }

@@ -1,4 +1,4 @@
-using Membership.Keeper.Processes;
+using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
 

@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
 using Membership.Keeper.Addresses;
-using Membership.Keeper.Processes;
+using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
 
@@ -92,7 +92,7 @@ internal sealed class IpResource : IResource
         await replyWait;
         await WaitUntilAddressFreeAsync(nic, cancellationToken);
         if (_guard.RemainingMilliseconds == 0) throw new ResourceException("the lease expired before the address could be added");
-        if (_interfaces.Add(nic, _address, _prefixLength) is not 0 and var errno) throw new ResourceException($"cannot add {_address} to {nic.Name}: {Posix.Describe(errno)}");
+        if (_interfaces.Add(nic, _address, _prefixLength) is not 0 and var errno) throw new ResourceException($"cannot add {_address} to {nic.Name}: {Libc.Describe(errno)}");
         _nic = nic;
         if (_guard.RemainingMilliseconds == 0) throw new ResourceException("the lease expired before the address became active");
         Send(neighbours => neighbours.Announce());   // Announce immediately: until then, clients send to the previous owner.
@@ -149,7 +149,7 @@ internal sealed class IpResource : IResource
         await _work;
         if (_nic is { } nic)
         {
-            while (_interfaces.Remove(nic, _address, _prefixLength) is not (0 or Posix.Eaddrnotavail or Posix.Enodev)) await Task.Delay(RemovalRetryInterval);
+            while (_interfaces.Remove(nic, _address, _prefixLength) is not (0 or Libc.Eaddrnotavail or Libc.Enodev)) await Task.Delay(RemovalRetryInterval);
         }
 
         if (_isGuarded) await _guard.RemoveAsync();
@@ -239,7 +239,7 @@ internal sealed class IpResource : IResource
     private void RestoreAddress(HostInterface nic)
     {
         if (_guard.RemainingMilliseconds == 0) throw new ResourceException($"another program removed it from {nic.Name}");
-        if (_interfaces.Add(nic, _address, _prefixLength) is not (0 or Posix.Eexist) and var errno) throw new ResourceException($"another program removed it from {nic.Name}, and it cannot be restored: {Posix.Describe(errno)}");
+        if (_interfaces.Add(nic, _address, _prefixLength) is not (0 or Libc.Eexist) and var errno) throw new ResourceException($"another program removed it from {nic.Name}, and it cannot be restored: {Libc.Describe(errno)}");
         Announce();
         _log($"restored {_address} after another program removed it from {nic.Name}");
     }

@@ -1,4 +1,5 @@
 using Membership.Keeper.Processes;
+using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
 
@@ -75,7 +76,7 @@ internal sealed class ProcessResource : IResource
         }
         finally
         {
-            if (!exited.IsCompleted) _ = Posix.Kill(-process.Id, Posix.SignalKill);
+            if (!exited.IsCompleted) _ = ProcessCalls.Kill(-process.Id, ProcessCalls.SignalKill);
         }
     }
 
@@ -90,8 +91,8 @@ internal sealed class ProcessResource : IResource
     {
         _isForceStopped = true;
         // Kill everything at once, without a lock. StopAsync runs next and catches processes that are just starting or are identifiable only by their marker.
-        if (_group is not null) ProcessFamily.Signal(_group.ListProcessKeys(), Posix.SignalKill);
-        if (MainProcess is { } leader && ProcessEntry.Read(leader.Id)?.Key == leader) _ = Posix.Kill(-leader.Id, Posix.SignalKill);
+        if (_group is not null) ProcessFamily.Signal(_group.ListProcessKeys(), ProcessCalls.SignalKill);
+        if (MainProcess is { } leader && ProcessEntry.Read(leader.Id)?.Key == leader) _ = ProcessCalls.Kill(-leader.Id, ProcessCalls.SignalKill);
     }
 
     private (ProcessKey Process, Task<ExitStatus> Ended) Run(IReadOnlyList<string> command)
@@ -113,11 +114,11 @@ internal sealed class ProcessResource : IResource
 
     private void Watch(ProcessKey process, Func<Task<string>> describeExit)
     {
-        var descriptor = Posix.OpenProcess(process.Id);
+        var descriptor = ProcessCalls.OpenProcess(process.Id);
         if (descriptor >= 0)
         {
             if (ProcessEntry.Read(process.Id)?.Key == process) Output.ReadUntil(descriptor);
-            _ = Posix.Close(descriptor);
+            _ = Libc.Close(descriptor);
         }
 
         Output.Drain();

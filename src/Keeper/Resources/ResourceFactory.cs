@@ -2,6 +2,7 @@ using System.Net;
 using Membership.Keeper.Addresses;
 using Membership.Keeper.Processes;
 using Membership.KeeperContract;
+using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
 
@@ -13,7 +14,7 @@ internal sealed class ResourceFactory(string directory, LeasePage lease, LeaseMo
     private readonly string _logs = Path.Combine(directory, "log");
     private readonly string _pipes = Path.Combine(directory, "output");
     private readonly SegmentListenerPool _segments = new(interfaces.IsLocalMac);
-    private readonly AddressGuardWorker _guards = new(Posix.GetDirectoryId(directory), lease, log.WriteLine);
+    private readonly AddressGuardWorker _guards = new(FileCalls.GetDirectoryId(directory), lease, log.WriteLine);
 
     /// <summary>Creates the resource object for a hold, without changing anything on the node.</summary>
     /// <exception cref="ResourceException">The resource type is unknown or its settings are invalid.</exception>

@@ -1,11 +1,12 @@
 using Membership.Keeper.Processes;
+using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
 
 /// <summary>The output pipes of a service: one for status query results, and one that feeds its log, even long after the start command has exited.</summary>
 internal sealed unsafe class ServiceOutput : IDisposable
 {
-    private readonly int _stopEvent = Posix.OpenEventFd(0, Posix.CloseOnExec);
+    private readonly int _stopEvent = Libc.OpenEventFd(0, FileCalls.CloseOnExec);
     private readonly Thread _reader;
 
     public ServiceOutput(CapturedOutput log)
@@ -23,9 +24,9 @@ internal sealed unsafe class ServiceOutput : IDisposable
     public void Dispose()
     {
         var one = 1UL;
-        _ = Posix.Write(_stopEvent, &one, sizeof(ulong));
+        _ = Libc.Write(_stopEvent, &one, sizeof(ulong));
         _reader.Join();
-        _ = Posix.Close(_stopEvent);
+        _ = Libc.Close(_stopEvent);
         Log.Dispose();
         Queries.Dispose();
     }

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Membership.Keeper.Processes;
 using Membership.KeeperContract;
+using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
 
@@ -205,13 +206,13 @@ internal sealed class ServiceResource : IResource
 
     private void KillAll()
     {
-        ProcessFamily.Signal(_family.ListRunning(), Posix.SignalKill);
+        ProcessFamily.Signal(_family.ListRunning(), ProcessCalls.SignalKill);
         KillGroups();
     }
 
     private void KillGroups()
     {
-        if (_group is not null) ProcessFamily.Signal(_group.ListProcessKeys(), Posix.SignalKill);
+        if (_group is not null) ProcessFamily.Signal(_group.ListProcessKeys(), ProcessCalls.SignalKill);
         _units.KillOrPause();
     }
 
@@ -388,5 +389,5 @@ internal sealed class ServiceResource : IResource
     private (ProcessKey Process, Task<ExitStatus> Ended) Run(IReadOnlyList<string> command, string output) => _children.Start(new SpawnRequest(command, "/", _environment, output, _group));
 
     /// <summary>Kills a command together with its process group.</summary>
-    private static void Kill(ProcessKey process) => _ = Posix.Kill(-process.Id, Posix.SignalKill);
+    private static void Kill(ProcessKey process) => _ = ProcessCalls.Kill(-process.Id, ProcessCalls.SignalKill);
 }

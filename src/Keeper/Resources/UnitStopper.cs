@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Membership.Keeper.Processes;
 using Membership.KeeperContract;
+using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
 
@@ -57,7 +58,7 @@ internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken,
             foreach (var report in _units.Values)
             {
                 if (report is null or { NeedsSigterm: true } || FindCgroup(report) is not { } group) continue;
-                ProcessFamily.Signal(group.ListProcessKeys(), report.NeedsStopCommands ? Posix.SignalStop : Posix.SignalKill);
+                ProcessFamily.Signal(group.ListProcessKeys(), report.NeedsStopCommands ? ProcessCalls.SignalStop : ProcessCalls.SignalKill);
             }
         }
     }
@@ -85,10 +86,10 @@ internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken,
     public async Task<bool> TerminateLeftoversAsync(Func<bool> shouldKill)
     {
         List<ControlGroup> groups = [.. _units.Values.Select(FindCgroup).OfType<ControlGroup>().Where(static group => group.HasProcesses)];
-        ProcessFamily.Signal(groups.SelectMany(static group => group.ListProcessKeys()), Posix.SignalTerminate);
+        ProcessFamily.Signal(groups.SelectMany(static group => group.ListProcessKeys()), ProcessCalls.SignalTerminate);
         while (groups.Exists(static group => group.HasProcesses))
         {
-            if (shouldKill()) ProcessFamily.Signal(groups.SelectMany(static group => group.ListProcessKeys()), Posix.SignalKill);
+            if (shouldKill()) ProcessFamily.Signal(groups.SelectMany(static group => group.ListProcessKeys()), ProcessCalls.SignalKill);
             await Task.Delay(KillRetryInterval);
         }
 
@@ -134,13 +135,13 @@ internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken,
         {
             if (report.NeedsProcessesToStop && (report.State == "active" || report.StopProcess != 0))
             {
-                ProcessFamily.Signal(Keys(static _ => true), report.StopProcess != 0 ? Posix.SignalContinue : Posix.SignalStop);
+                ProcessFamily.Signal(Keys(static _ => true), report.StopProcess != 0 ? ProcessCalls.SignalContinue : ProcessCalls.SignalStop);
                 return;
             }
 
-            ProcessFamily.Signal(Keys(id => id == paused), Posix.SignalStop);   // Pause the main process first, or it would exit when its children are killed.
-            ProcessFamily.Signal(Keys(id => id != paused && !stopping.Contains(id)), Posix.SignalKill);
-            ProcessFamily.Signal(Keys(stopping.Contains), Posix.SignalContinue);
+            ProcessFamily.Signal(Keys(id => id == paused), ProcessCalls.SignalStop);   // Pause the main process first, or it would exit when its children are killed.
+            ProcessFamily.Signal(Keys(id => id != paused && !stopping.Contains(id)), ProcessCalls.SignalKill);
+            ProcessFamily.Signal(Keys(stopping.Contains), ProcessCalls.SignalContinue);
         }
     }
 

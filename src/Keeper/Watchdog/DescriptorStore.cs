@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
-using Membership.Keeper.Commands;
 using Membership.KeeperContract;
+using Membership.Linux;
 
 namespace Membership.Keeper.Watchdog;
 

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text;
+using Membership.Linux;
 
 namespace Membership.Keeper.Watchdog;
 
@@ -49,9 +50,9 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
         var path = new FileInfo($"/proc/self/fd/{descriptor}").LinkTarget ?? "?";
         Support support;
         if (Ioctl(descriptor, GetSupport, &support) == 0) return new KernelWatchdog(descriptor, ReadTraits(support, path));
-        var errno = Posix.Errno;
-        _ = Posix.Close(descriptor);
-        throw new ResourceException($"{path} is not a watchdog device: {Posix.Describe(errno)}");
+        var errno = Libc.Errno;
+        _ = Libc.Close(descriptor);
+        throw new ResourceException($"{path} is not a watchdog device: {Libc.Describe(errno)}");
     }
 
     public bool TrySetTimeout(TimeSpan timeout)
@@ -71,7 +72,7 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
     public void Disarm()
     {
         _ = Write(MagicClose);
-        _ = Posix.Close(Descriptor);
+        _ = Libc.Close(Descriptor);
     }
 
     private static WatchdogTraits ReadTraits(Support support, string path)
@@ -81,7 +82,7 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
         return new WatchdogDrivers("/sys").GetTraits(Encoding.Latin1.GetString(end < 0 ? identity : identity[..end]), support.Options, path);
     }
 
-    private bool Write(byte value) => Posix.Write(Descriptor, &value, 1) == 1;
+    private bool Write(byte value) => Libc.Write(Descriptor, &value, 1) == 1;
 
     /// <summary>The layout of <c>struct watchdog_info</c>.</summary>
     [StructLayout(LayoutKind.Sequential)]

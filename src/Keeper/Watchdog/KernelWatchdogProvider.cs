@@ -1,3 +1,5 @@
+using Membership.Linux;
+
 namespace Membership.Keeper.Watchdog;
 
 /// <summary>Opens this host's watchdog devices (<c>/dev/watchdog*</c>).</summary>
@@ -9,16 +11,16 @@ internal sealed class KernelWatchdogProvider : IWatchdogProvider
     public IWatchdog Open(string path)
     {
         if (Environment.GetEnvironmentVariable(DisableVariable) is not null) throw new ResourceException($"{path} was not opened because {DisableVariable} is set in the keeper's environment");
-        var descriptor = Posix.Open(path, Posix.ReadWrite | Posix.CloseOnExec, 0);
-        return descriptor >= 0 ? KernelWatchdog.FromDescriptor(descriptor) : throw new ResourceException($"cannot open {path}: {DescribeOpenError(Posix.Errno)}");
+        var descriptor = FileCalls.Open(path, FileCalls.ReadWrite | FileCalls.CloseOnExec, 0);
+        return descriptor >= 0 ? KernelWatchdog.FromDescriptor(descriptor) : throw new ResourceException($"cannot open {path}: {DescribeOpenError(Libc.Errno)}");
     }
 
     public IWatchdog Adopt(int descriptor) => KernelWatchdog.FromDescriptor(descriptor);
 
     private static string DescribeOpenError(int errno) => errno switch
     {
-        Posix.Ebusy => "the device is in use by another program, such as systemd (RuntimeWatchdogSec= in /etc/systemd/system.conf) or the watchdog package. Disable it there, or configure another device",
-        Posix.Enoent or Posix.Enodev or Posix.Enxio => "device not found. Load this host's watchdog driver at boot (/etc/modules-load.d)",
-        _ => Posix.Describe(errno),
+        Libc.Ebusy => "the device is in use by another program, such as systemd (RuntimeWatchdogSec= in /etc/systemd/system.conf) or the watchdog package. Disable it there, or configure another device",
+        Libc.Enoent or Libc.Enodev or Libc.Enxio => "device not found. Load this host's watchdog driver at boot (/etc/modules-load.d)",
+        _ => Libc.Describe(errno),
     };
 }

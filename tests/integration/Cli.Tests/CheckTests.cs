@@ -23,7 +23,7 @@ public sealed class CheckTests : IDisposable
             Votes = votes,
             VotesNeeded = 2,
             VotesExpected = 3,
-            Reason = "so it is",
+            Reason = $"{votes} of 3 votes, need 2{(present ? "" : "; node n2 is missing")}",
             Members = { new QuorumMember { Node = 1, Name = "n1", Votes = 1, Present = true }, new QuorumMember { Node = 2, Name = "n2", Votes = 1, Present = present } },
         });
         return daemon;
@@ -32,9 +32,9 @@ public sealed class CheckTests : IDisposable
     private static Task<MbrRun> Run(FakeDaemon daemon, string line) => MbrRun.Of(FakeConnector.To(daemon), line.Split(' '));
 
     [Theory]
-    [InlineData(3, true, true, "", 0, "QUORUM OK - quorate, 3 of 3 votes, need 2: so it is | quorate=1 votes=3 needed=2 expected=3 spare=1 missing=0")]
+    [InlineData(3, true, true, "", 0, "QUORUM OK - quorate, 3 of 3 votes, need 2 | quorate=1 votes=3 needed=2 expected=3 spare=1 missing=0")]
     [InlineData(2, true, true, "", 7, "QUORUM WARNING - quorate, 2 of 3 votes")]
-    [InlineData(3, true, false, "", 7, "; missing: n2 | quorate=1")]
+    [InlineData(3, true, false, "", 7, "; node n2 is missing | quorate=1")]
     [InlineData(1, false, true, "", 2, "QUORUM CRITICAL - not quorate, 1 of 3 votes")]
     [InlineData(2, true, true, " --warn 0", 0, "QUORUM OK")]
     [InlineData(2, true, true, " --crit 1", 2, "QUORUM CRITICAL - quorate")]
@@ -49,9 +49,9 @@ public sealed class CheckTests : IDisposable
 
     [Theory]
     [InlineData(2000, 0, true, 0, "EXCLUSIVE OK - exclusive: no node outside this view can act for another ")]
-    [InlineData(2000, 300, true, 2, "EXCLUSIVE CRITICAL - not exclusive for another 0.3s: members of an earlier view may still hold a lease: so it is | exclusive=0 quorate=1 for_ms=")]
+    [InlineData(2000, 300, true, 2, "EXCLUSIVE CRITICAL - not exclusive for another 0.3s: members of an earlier view may still hold a lease: 2 of 3 votes, need 2; node n2 is missing | exclusive=0 quorate=1 for_ms=")]
     [InlineData(0, 0, true, 2, "EXCLUSIVE CRITICAL - not exclusive: this daemon's lease has expired")]
-    [InlineData(0, 0, false, 2, "EXCLUSIVE CRITICAL - not exclusive: there is no quorum: so it is | exclusive=0 quorate=0 for_ms=0 in_ms=0")]
+    [InlineData(0, 0, false, 2, "EXCLUSIVE CRITICAL - not exclusive: there is no quorum: 2 of 3 votes, need 2; node n2 is missing | exclusive=0 quorate=0 for_ms=0 in_ms=0")]
     public async Task Exclusive_is_0_only_while_nobody_else_may_act_and_never_a_warning(long forMs, long inMs, bool quorate, int exitCode, string expected)
     {
         var daemon = Daemon(Clusters.Healthy(), votes: 2, quorate, present: false);
@@ -317,10 +317,14 @@ public sealed class CheckTests : IDisposable
     [Fact]
     public void Nothing_is_said_twice_of_quorum()
     {
-        var verdict = new Quorum { Quorate = true, Votes = 2, VotesNeeded = 2, VotesExpected = 3, Reason = "2 of 3 votes, need 2; node n3 is missing", Members = { new QuorumMember { Name = "n3" } } };
+        var verdict = new Quorum { Quorate = true, Votes = 2, VotesNeeded = 2, VotesExpected = 3, Reason = "2 of 3 votes, need 2; node n3 is missing", Members = { new QuorumMember { Name = "n3", Votes = 1 } } };
 
         Assert.Equal("quorate, 2 of 3 votes, need 2; node n3 is missing", ClusterChecks.CheckQuorum(verdict, NoProblems, 1, 0).Message);
-        Assert.Equal("quorate, 2 of 3 votes, need 2: nobody knows why; missing: n3", ClusterChecks.CheckQuorum(new Quorum(verdict) { Reason = "nobody knows why" }, NoProblems, 1, 0).Message);
+        Assert.Equal("quorate, 2 of 3 votes, need 2; missing: n3", ClusterChecks.CheckQuorum(new Quorum(verdict) { Reason = "" }, NoProblems, 1, 0).Message);
+
+        // The daemon's reason does not name a missing node that has no votes.
+        verdict.Members.Add(new QuorumMember { Name = "n4" });
+        Assert.Equal("quorate, 2 of 3 votes, need 2; node n3 is missing; missing: n4", ClusterChecks.CheckQuorum(verdict, NoProblems, 1, 0).Message);
     }
 
     [Fact]

@@ -1,7 +1,6 @@
 using System.Globalization;
 using Membership.Cli.Locks;
-using Membership.Keeper.Commands;
-using Membership.Keeper.Processes;
+using Membership.Linux;
 
 namespace Membership.Cli.Tests;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using Membership.Cli.Run;
-using Membership.Daemon.Configuration;
+using Membership.Settings;
 
 namespace Membership.Cli.Tests;
 

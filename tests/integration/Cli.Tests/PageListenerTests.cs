@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Membership.Cli.Web;
-using Membership.Daemon.Telemetry;
+using Membership.Web;
 
 namespace Membership.Cli.Tests;
 

@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using System.Net.Sockets;
 using System.Text;
-using Membership.Keeper.Commands;
 using Membership.Keeper.Processes;
 using Membership.KeeperContract;
+using Membership.Linux;
 using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
@@ -71,7 +71,7 @@ public sealed class CommandTests : IDisposable
     public void Dispose()
     {
         if (_group is null) return;
-        ProcessFamily.Signal(_group.ListProcessKeys(), Posix.SignalKill);
+        ProcessFamily.Signal(_group.ListProcessKeys(), ProcessCalls.SignalKill);
         Assert.True(SpinWait.SpinUntil(() => _group.ListProcessIds().Count == 0, Deadline));
         _group.Remove();
         _time.Dispose();

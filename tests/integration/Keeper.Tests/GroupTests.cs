@@ -1,5 +1,5 @@
-using Membership.Keeper.Processes;
 using Membership.KeeperContract;
+using Membership.Linux;
 using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;

@@ -1,4 +1,5 @@
 using Membership.Keeper.Addresses;
+using Membership.Linux;
 using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
@@ -99,7 +100,7 @@ public class GuardTests
         using var network = new TwoHosts();
         await using var keeper = await KeeperRun.StartAsync(network.Keeper);
         await using var daemon = await keeper.GreetAsync();
-        using var owner = network.OwnTable(new GuardNames(Posix.GetDirectoryId(keeper.Directory)).GetName(keeper.Lease.ExpiryCount));
+        using var owner = network.OwnTable(new GuardNames(FileCalls.GetDirectoryId(keeper.Directory)).GetName(keeper.Lease.ExpiryCount));
 
         await daemon.StartAddressAsync(1, Old);
 

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Text;
-using Membership.Keeper.Processes;
 using Membership.KeeperContract;
+using Membership.Linux;
 using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
@@ -131,7 +131,7 @@ internal sealed class KeeperRun : IAsyncDisposable
     /// <summary>Sends SIGTERM to the keeper process only, and returns its exit code.</summary>
     public Task<int> TerminateKeeperAsync()
     {
-        _ = Posix.Kill(Id, Posix.SignalTerminate);
+        _ = ProcessCalls.Kill(Id, ProcessCalls.SignalTerminate);
         return ExitAsync();
     }
 

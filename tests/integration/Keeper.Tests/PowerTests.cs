@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Membership.KeeperContract;
+using Membership.Linux;
 using Membership.Namespaces;
 using Membership.StandIns;
 
@@ -278,12 +279,12 @@ public class PowerTests
 
         await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1", timeoutMs: 600_000)]);
         await BeginsAsync(device, "off 1");
-        _ = Posix.Kill(keeper.Id, SignalStop);
+        _ = ProcessCalls.Kill(keeper.Id, SignalStop);
         keeper.Lease.Write(0);
         keeper.Grant(TimeSpan.FromMinutes(1));
         device.Clear("hangs");
         await SendAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1")]);
-        _ = Posix.Kill(keeper.Id, SignalContinue);
+        _ = ProcessCalls.Kill(keeper.Id, SignalContinue);
 
         Assert.Equal(PowerState.Unknown, (await AnswerAsync(daemon, 1)).State);
         Assert.Equal(PowerState.Off, (await AnswerAsync(daemon, 2)).State);
@@ -299,11 +300,11 @@ public class PowerTests
 
         await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("1", timeoutMs: 3000)]);
         await BeginsAsync(device, "status 1");
-        _ = Posix.Kill(keeper.Id, SignalStop);
+        _ = ProcessCalls.Kill(keeper.Id, SignalStop);
         await Eventually.HoldsAsync("all threads of the keeper be suspended", Deadline, () => Directory.GetDirectories($"/proc/{keeper.Id}/task").All(static thread => File.ReadAllText($"{thread}/stat").Contains(") T ", StringComparison.Ordinal)));
         await SendAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.Plug("2", timeoutMs: 1)]);
         await keeper.NothingRunsAsync();
-        _ = Posix.Kill(keeper.Id, SignalContinue);
+        _ = ProcessCalls.Kill(keeper.Id, SignalContinue);
 
         Assert.Contains("received the fencing request after its deadline", (await AnswerAsync(daemon, 2)).Reason, StringComparison.Ordinal);
         Assert.True(device.IsOn("2"));

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Membership.Keeper.Processes;
+using Membership.Linux;
 using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
@@ -55,7 +55,7 @@ internal sealed class PrivateSystemd : IDisposable
     /// <summary>Stops this systemd instance and its units.</summary>
     public void Dispose()
     {
-        _ = Posix.Kill(_manager.Id, Posix.SignalTerminate);
+        _ = ProcessCalls.Kill(_manager.Id, ProcessCalls.SignalTerminate);
         _manager.WaitForExit();
         _manager.Dispose();
         File.WriteAllText(_group.KillFile, "1");   // kills processes left behind by units with KillMode=process

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Membership.Keeper.Processes;
 using Membership.KeeperContract;
+using Membership.Linux;
 using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
 using Membership.KeeperContract;
+using Membership.Linux;
 
 namespace Membership.Keeper.Tests;
 
@@ -60,7 +61,7 @@ public class RestartTests
         await keeper.KillKeeperAsync();
         await keeper.StartKeeperAsync();
         await using var later = await keeper.GreetAsync();
-        _ = Posix.Kill(Assert.Single(keeper.Marked()), Posix.SignalKill);
+        _ = ProcessCalls.Kill(Assert.Single(keeper.Marked()), ProcessCalls.SignalKill);
 
         Assert.True((await later.StoppedAsync(1)).Failed);
     }

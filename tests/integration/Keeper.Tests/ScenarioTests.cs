@@ -1,5 +1,6 @@
 using Membership.KeeperContract;
 using Membership.KeeperScenarios;
+using Membership.Linux;
 
 namespace Membership.Keeper.Tests;
 
@@ -40,8 +41,8 @@ public class ScenarioTests
         {
             case "lease ends": keeper.Lease.Write(0); break;
             case "lease begins": keeper.Grant(TimeSpan.FromMinutes(1)); break;
-            case "keeper freezes": _ = Posix.Kill(keeper.Id, SignalStop); break;
-            case "keeper wakes": _ = Posix.Kill(keeper.Id, SignalContinue); break;
+            case "keeper freezes": _ = ProcessCalls.Kill(keeper.Id, SignalStop); break;
+            case "keeper wakes": _ = ProcessCalls.Kill(keeper.Id, SignalContinue); break;
             case "keeper dies": await keeper.KillKeeperAsync(); break;
             case "holds nothing": Assert.DoesNotContain((await daemon.SeeAsync<KeeperEvent.Inventory>()).Resources, IsThere); break;
             case "left": Assert.NotEmpty(keeper.Marked()); break;

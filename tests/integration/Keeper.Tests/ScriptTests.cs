@@ -1,6 +1,7 @@
 using Membership.Keeper.Processes;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
+using Membership.Linux;
 using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
@@ -70,7 +71,7 @@ public class ScriptTests
         await StartAsync(daemon, script, ""","check_interval_ms":20""");
         await daemon.RunsAsync(1);
 
-        _ = Posix.Kill(await ServiceAsync(script), Posix.SignalKill);
+        _ = ProcessCalls.Kill(await ServiceAsync(script), ProcessCalls.SignalKill);
         var stopped = await daemon.StoppedAsync(1);
 
         Assert.True(stopped.Failed);

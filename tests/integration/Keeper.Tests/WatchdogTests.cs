@@ -1,5 +1,6 @@
 using Membership.Keeper.Watchdog;
 using Membership.KeeperContract;
+using Membership.Linux;
 using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
@@ -181,7 +182,7 @@ public class WatchdogTests
     [Fact]
     public void What_is_no_watchdog_is_not_taken_for_one()
     {
-        var refusal = Assert.Throws<ResourceException>(static () => KernelWatchdog.FromDescriptor(Posix.Open("/dev/null", Posix.ReadWrite | Posix.CloseOnExec, 0)));
+        var refusal = Assert.Throws<ResourceException>(static () => KernelWatchdog.FromDescriptor(FileCalls.Open("/dev/null", FileCalls.ReadWrite | FileCalls.CloseOnExec, 0)));
 
         Assert.StartsWith("/dev/null is not a watchdog device: ", refusal.Message, StringComparison.Ordinal);
     }

@@ -16,7 +16,7 @@ public sealed partial class Host
     public QuorumOptions File { get; private set; }
 
     /// <summary>The newest cluster protocol version that the installed software supports. It takes effect at the next daemon start.</summary>
-    public uint KnowsRules { get; set; } = QuorumOptions.NewestRules;
+    public uint KnowsRules { get; set; } = ProtocolVersions.Newest;
 
     /// <summary>The nodes that the running daemon knows. The daemon's node sets are indexed by this table.</summary>
     internal NodeTable Table

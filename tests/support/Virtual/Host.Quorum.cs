@@ -175,10 +175,10 @@ public sealed partial class Host
         return true;
     }
 
-    void INodeObserver.QuorumChangeDone(ulong tag, string? error)
+    void INodeObserver.QuorumChangeDone(ulong tag, NodeText? error)
     {
         _world.Trace(this, $"quorum change {tag}: {error ?? "done"}");
         if (!_changes.TryGetValue(tag, out var known) || known is not { Length: 0 }) throw new PromiseBrokenException("I32", $"node {Id} responded twice to quorum change {tag}");
-        _changes[tag] = error;
+        _changes[tag] = error?.ToString();
     }
 }

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
-using Membership.Keeper;
 using Membership.Keeper.Watchdog;
 using Membership.KeeperContract;
+using Membership.Linux;
 
 namespace Membership.WatchedKeeper;
 
@@ -47,12 +47,12 @@ internal sealed class FileWatchdog : IWatchdog
     public void Disarm()
     {
         Write("disarmed");
-        _ = Posix.Close(Descriptor);
+        _ = Libc.Close(Descriptor);
     }
 
     private unsafe bool Write(string line)
     {
         var bytes = Encoding.ASCII.GetBytes(line + "\n");
-        fixed (byte* start = bytes) return Posix.Write(Descriptor, start, (nuint)bytes.Length) == bytes.Length;
+        fixed (byte* start = bytes) return Libc.Write(Descriptor, start, (nuint)bytes.Length) == bytes.Length;
     }
 }

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Membership.Keeper;
 using Membership.Keeper.Watchdog;
+using Membership.Linux;
 
 namespace Membership.WatchedKeeper;
 
@@ -13,11 +14,11 @@ internal sealed partial class FileWatchdogs : IWatchdogProvider
     /// <summary>Opens the watchdog file exclusively. Like a real device, it can be open only once across all processes.</summary>
     public unsafe IWatchdog Open(string path)
     {
-        var descriptor = Posix.Open(path, Posix.ReadWrite | Posix.CloseOnExec | Append, 0);
-        if (descriptor < 0) throw new ResourceException($"{path} cannot be opened: {Posix.Describe(Posix.Errno)}");
+        var descriptor = FileCalls.Open(path, FileCalls.ReadWrite | FileCalls.CloseOnExec | Append, 0);
+        if (descriptor < 0) throw new ResourceException($"{path} cannot be opened: {Libc.Describe(Libc.Errno)}");
         var whole = new FileLock { Type = 1 };
         if (Control(descriptor, LockAtOnce, &whole) == 0) return new FileWatchdog(descriptor);
-        _ = Posix.Close(descriptor);
+        _ = Libc.Close(descriptor);
         throw new ResourceException($"{path} cannot be opened: another program has it");
     }
 

@@ -2,11 +2,11 @@ using FsCheck;
 using FsCheck.Fluent;
 using Membership.Cpg;
 using Membership.Daemon.State;
-using Membership.Daemon.Text;
 using Membership.Fuzz.Engine;
 using Membership.Fuzz.Targets;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Text;
 using Membership.Totem;
 using Xunit;
 

@@ -33,7 +33,7 @@ public sealed partial record Swarm
 
     private static void Upgrade(Host host)
     {
-        host.KnowsRules = QuorumOptions.NewestRules;
+        host.KnowsRules = ProtocolVersions.Newest;
         if (!host.IsRunning) return;
         host.Crash();
         host.Start(hasDisk: true);

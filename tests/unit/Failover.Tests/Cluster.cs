@@ -15,7 +15,7 @@ internal sealed class Cluster
     /// <param name="resources">The resources in every node's configuration file, in the syntax of <see cref="SpecLine"/>.</param>
     /// <param name="alone">How many nodes, counted from node 1, can be quorate alone.</param>
     /// <param name="rules">The active cluster protocol version.</param>
-    public Cluster(int nodes, string resources = "", int alone = 0, uint rules = QuorumOptions.NewestRules)
+    public Cluster(int nodes, string resources = "", int alone = 0, uint rules = ProtocolVersions.Newest)
     {
         Rules = state => state with { ProtocolVersion = rules };
         _alone = [.. Enumerable.Range(1, alone).Select(id => new NodeId((ushort)id))];
@@ -53,7 +53,7 @@ internal sealed class Cluster
     public Machine this[int id] => Machines[id - 1];
 
     /// <summary>Creates a cluster in which all nodes are in one view and at rest.</summary>
-    public static Cluster Formed(int nodes, string resources = "", uint rules = QuorumOptions.NewestRules)
+    public static Cluster Formed(int nodes, string resources = "", uint rules = ProtocolVersions.Newest)
     {
         var cluster = new Cluster(nodes, resources, rules: rules);
         cluster.Views([.. Enumerable.Range(1, nodes)]);

@@ -72,11 +72,11 @@ public sealed class DecisionTests : IFailoverEffects
 
     private void BeginView()
     {
-        _table.SetProtocolVersion(QuorumOptions.NewestRules);
+        _table.SetProtocolVersion(ProtocolVersions.Newest);
         _table.OnQuorumState(new QuorumState(null, true, 1, 1, 1, "", [new QuorumMember(Self, 1, true)], 1, false, false, []));
-        var local = new StateWriter { ProtocolVersion = QuorumOptions.NewestRules };
+        var local = new StateWriter { ProtocolVersion = ProtocolVersions.Newest };
         _table.WriteLocal(local);
-        _table.BeginView(new LogPosition(++_era, 0), [new ReplicaMember(Self, 1, local.ToArray(), QuorumOptions.NewestRules)], earlierLeasesExpired: true);
+        _table.BeginView(new LogPosition(++_era, 0), [new ReplicaMember(Self, 1, local.ToArray(), ProtocolVersions.Newest)], earlierLeasesExpired: true);
         Settle();
     }
 

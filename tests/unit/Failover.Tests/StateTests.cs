@@ -85,7 +85,7 @@ public sealed class StateTests
     {
         var state = RichState();
         var table = new FailoverNode(new NodeId(1), []);
-        var reader = new StateReader(state) { ProtocolVersion = QuorumOptions.NewestRules };
+        var reader = new StateReader(state) { ProtocolVersion = ProtocolVersions.Newest };
 
         ((ISmallTable)table).Read(ref reader);
 
@@ -99,7 +99,7 @@ public sealed class StateTests
         var state = RichState();
         for (var length = 0; length < state.Length; length++)
         {
-            var reader = new StateReader(state.AsSpan(0, length)) { ProtocolVersion = QuorumOptions.NewestRules };
+            var reader = new StateReader(state.AsSpan(0, length)) { ProtocolVersion = ProtocolVersions.Newest };
 
             ((ISmallTable)new FailoverNode(new NodeId(1), [])).Read(ref reader);
 
@@ -115,7 +115,7 @@ public sealed class StateTests
         var before = StateOf(table);
         for (var length = 0; length < state.Length; length++)
         {
-            var reader = new StateReader(state.AsSpan(0, length)) { ProtocolVersion = QuorumOptions.NewestRules };
+            var reader = new StateReader(state.AsSpan(0, length)) { ProtocolVersion = ProtocolVersions.Newest };
 
             table.Read(ref reader);
 
@@ -147,7 +147,7 @@ public sealed class StateTests
 
     private static byte[] StateOf(ISmallTable table)
     {
-        var writer = new StateWriter { ProtocolVersion = QuorumOptions.NewestRules };
+        var writer = new StateWriter { ProtocolVersion = ProtocolVersions.Newest };
         table.Write(writer);
         return writer.ToArray();
     }

@@ -30,7 +30,7 @@ internal sealed class HistoryNode(HistoryWorld world, NodeId id) : IQuorumEffect
     public ulong Boot { get; private set; }
 
     /// <summary>The highest protocol version that the release installed on this node supports.</summary>
-    public uint KnowsRules { get; set; } = QuorumOptions.NewestRules;
+    public uint KnowsRules { get; set; } = ProtocolVersions.Newest;
 
     public QuorumNode? Core { get; private set; }
 
@@ -184,10 +184,10 @@ internal sealed class HistoryNode(HistoryWorld world, NodeId id) : IQuorumEffect
 
     public void Persist(QuorumRecord record) => _writes.Enqueue(record);
 
-    public void ChangeDone(ulong tag, string? error)
+    public void ChangeDone(ulong tag, NodeText? error)
     {
         world.Note($"{Id}: change {tag} {error ?? "done"}");
-        if (!Done.TryAdd(tag, error)) throw new BrokenPromiseException($"change {tag} of node {Id} completed twice");
+        if (!Done.TryAdd(tag, error?.ToString())) throw new BrokenPromiseException($"change {tag} of node {Id} completed twice");
         if (error is null) world.Changes++;
     }
 }

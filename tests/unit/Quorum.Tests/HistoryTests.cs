@@ -94,7 +94,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
         {
             if (node.Core is null && random.Next(3) == 0)
             {
-                if (setting.Upgrades && random.Next(3) == 0) Install(node, random.Next(4) == 0 ? 0 : QuorumOptions.NewestRules);
+                if (setting.Upgrades && random.Next(3) == 0) Install(node, random.Next(4) == 0 ? 0 : ProtocolVersions.Newest);
                 world.Start(node);
             }
             else if (node.Core is not null && random.Next(10) == 0)
@@ -112,7 +112,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
     }
 
     /// <summary>Installs another release on a node. An older release rejects a state directory that records a protocol version, so such a node keeps the newest release.</summary>
-    private static void Install(HistoryNode node, uint knowsRules) => node.KnowsRules = node.Durable is { HighestProtocolVersion: > 0 } ? QuorumOptions.NewestRules : knowsRules;
+    private static void Install(HistoryNode node, uint knowsRules) => node.KnowsRules = node.Durable is { HighestProtocolVersion: > 0 } ? ProtocolVersions.Newest : knowsRules;
 
     private static void AskForChange(HistoryWorld world, Setting setting, Random random)
     {
@@ -140,7 +140,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
         foreach (var node in world.Nodes)
         {
             if (node.KnowsRules == 0 && node.Core is not null) world.Stop(node, losesDisk: false);
-            node.KnowsRules = QuorumOptions.NewestRules;
+            node.KnowsRules = ProtocolVersions.Newest;
             if (node.Core is null) world.Start(node);
         }
 
@@ -152,7 +152,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
             if (state.IsSynchronizing) throw new BrokenPromiseException($"node {node.Id} never finishes synchronizing\n{string.Join('\n', world.Trace.TakeLast(40))}");
             if (!setting.Overrides && !state.IsQuorate && !world.HasWitness) throw new BrokenPromiseException($"all nodes are in one view, but node {node.Id} has no quorum: {state.Reason}\n{string.Join('\n', world.Trace.TakeLast(60))}");
             if (state.IsQuorate && node.Durable is not { Pending.Count: 0, Voting.Excluded.Count: 0 }) throw new BrokenPromiseException($"node {node.Id} has an unfinished voting change: {node.Durable}");
-            if (state.IsQuorate && state is not { ProtocolVersion: QuorumOptions.NewestRules, Outdated.Count: 0, NodesBlockingUpgrade.Count: 0 }) throw new BrokenPromiseException($"all nodes support the newest protocol version, but node {node.Id} uses version {state.ProtocolVersion}\n{string.Join('\n', world.Trace.TakeLast(60))}");
+            if (state.IsQuorate && state is not { ProtocolVersion: ProtocolVersions.Newest, Outdated.Count: 0, NodesBlockingUpgrade.Count: 0 }) throw new BrokenPromiseException($"all nodes support the newest protocol version, but node {node.Id} uses version {state.ProtocolVersion}\n{string.Join('\n', world.Trace.TakeLast(60))}");
             if (node.Done.Count != node.Asked) throw new BrokenPromiseException($"node {node.Id} requested {node.Asked} changes, but {node.Done.Count} completed\n{string.Join('\n', world.Trace.TakeLast(60))}");
         }
     }

@@ -16,7 +16,7 @@ public sealed class RulesNumberTests
         world.Views([1, 2]);
         Assert.Equal((0u, 3), (world.Nodes[0].Core!.State.ProtocolVersion, Assert.Single(world.Nodes[0].Core!.State.NodesBlockingUpgrade).Value));
         world.Views([1, 2, 3]);
-        Assert.All(world.Nodes, node => Assert.Equal((QuorumOptions.NewestRules, 0), (node.Core!.State.ProtocolVersion, node.Core.State.NodesBlockingUpgrade.Count)));
+        Assert.All(world.Nodes, node => Assert.Equal((ProtocolVersions.Newest, 0), (node.Core!.State.ProtocolVersion, node.Core.State.NodesBlockingUpgrade.Count)));
     }
 
     [Fact]
@@ -102,7 +102,7 @@ public sealed class RulesNumberTests
         var newer = world.Nodes[0].Durable!;
 
         Assert.Equal(older.Encode(), (older with { Voting = older.Voting with { ProtocolVersion = 0 } }).Encode());
-        Assert.Equal(QuorumOptions.NewestRules, QuorumRecord.Decode(newer.Encode())!.Voting.ProtocolVersion);
+        Assert.Equal(ProtocolVersions.Newest, QuorumRecord.Decode(newer.Encode())!.Voting.ProtocolVersion);
         Assert.True(newer.Encode().Length > (newer with { Voting = newer.Voting with { ProtocolVersion = 0 } }).Encode().Length);
     }
 
@@ -118,11 +118,11 @@ public sealed class RulesNumberTests
         Assert.All(world.Nodes, static node => Assert.Equal((true, 0u), (node.Core!.State.IsQuorate, node.Core.State.ProtocolVersion)));
 
         Assert.Null(world.Ask(1, new QuorumChange.SetVotes(new(1), 1)));
-        Assert.All(world.Nodes, static node => Assert.Equal((true, QuorumOptions.NewestRules), (node.Core!.State.IsQuorate, node.Core.State.ProtocolVersion)));
+        Assert.All(world.Nodes, static node => Assert.Equal((true, ProtocolVersions.Newest), (node.Core!.State.IsQuorate, node.Core.State.ProtocolVersion)));
     }
 
     /// <summary>Creates a bootstrapped cluster of three nodes, of which the first <paramref name="upgraded"/> run a release that supports protocol versions.</summary>
-    private static HistoryWorld World(int upgraded, uint newest = QuorumOptions.NewestRules, TieBreakerKind tieBreaker = TieBreakerKind.None)
+    private static HistoryWorld World(int upgraded, uint newest = ProtocolVersions.Newest, TieBreakerKind tieBreaker = TieBreakerKind.None)
     {
         Voter[] voters = [new(new(1), 1), new(new(2), 1), new(new(3), 1)];
         var world = new HistoryWorld(1, 3, self => new QuorumOptions { Self = self, Voters = voters, TieBreaker = tieBreaker });
@@ -135,7 +135,7 @@ public sealed class RulesNumberTests
     private static void Upgrade(HistoryWorld world, int node)
     {
         world.Stop(world.Nodes[node - 1], losesDisk: false);
-        world.Nodes[node - 1].KnowsRules = QuorumOptions.NewestRules;
+        world.Nodes[node - 1].KnowsRules = ProtocolVersions.Newest;
         world.Start(world.Nodes[node - 1]);
     }
 }

@@ -12,23 +12,29 @@ public class ArrowTests
         ["Links"] = [],
         ["Totem"] = ["Links"],
         ["Quorum"] = ["Totem"],
+        ["Witness"] = ["Quorum"],
         ["Cpg"] = ["Totem", "Quorum"],
         ["Replication"] = ["Totem", "Quorum"],
         ["Dlm"] = ["Replication"],
         ["Failover"] = ["Replication"],
         ["Node"] = ["Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover"],
         ["KeeperContract"] = [],
-        ["Keeper"] = ["KeeperContract"],
+        ["Linux"] = [],
+        ["Text"] = [],
+        ["Settings"] = ["Text"],
+        ["Keeper"] = ["KeeperContract", "Linux"],
         ["Grpc"] = [],
         ["Grpc.Server"] = ["Grpc"],
         ["Proto"] = ["Grpc"],
-        ["Daemon"] = ["Node", "KeeperContract", "Grpc", "Grpc.Server", "Proto"],
+        ["Web"] = ["Proto"],
+        ["Requests"] = ["Node", "Proto"],
+        ["Daemon"] = ["Node", "Witness", "KeeperContract", "Grpc.Server", "Linux", "Settings", "Web", "Requests"],
         ["Client"] = ["Grpc", "Proto"],
-        ["Testing"] = ["Node", "Client"],
-        ["Cli"] = ["Client"],
+        ["Testing"] = ["Requests", "Client"],
+        ["Cli"] = ["Client", "Linux", "Settings", "Web"],
     };
 
-    private static readonly string[] Cores = ["Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover", "Node"];
+    private static readonly string[] Cores = ["Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover", "Node", "Witness"];
 
     public static TheoryData<string> Projects =>
         [.. Repository.Files("src", ".csproj").Concat(Repository.Files("proto", ".csproj"))];
@@ -55,6 +61,12 @@ public class ArrowTests
         Assert.Equal(Cores.Contains(NameOf(path)), isCore);
         if (isCore) Assert.Empty(References(path, "PackageReference"));
     }
+
+    // A linked file would be a dependency that the test above cannot see.
+    [Theory]
+    [MemberData(nameof(Projects))]
+    public void Project_compiles_no_source_file_of_another_project(string path) =>
+        Assert.DoesNotContain(References(path, "Compile"), static file => file.Contains("..", StringComparison.Ordinal));
 
     [Fact]
     public void Every_project_is_in_the_solution()

@@ -24,6 +24,23 @@ internal static class CSharpText
         return code.ToString();
     }
 
+    /// <summary>Returns the source without its string and character literals. Comments and line breaks are kept.</summary>
+    public static string WithoutLiterals(string source)
+    {
+        var kept = new StringBuilder(source.Length);
+        for (var at = 0; at < source.Length;)
+        {
+            var end = EndOfNonCode(source, at);
+            var isLiteral = end > at && source[at] != '/';
+            var part = source.AsSpan(at, Math.Max(end - at, 1));
+            if (isLiteral) kept.Append('\n', part.Count('\n'));
+            else kept.Append(part);
+            at += part.Length;
+        }
+
+        return kept.ToString();
+    }
+
     private static int EndOfNonCode(string source, int at)
     {
         var rest = source.AsSpan(at);

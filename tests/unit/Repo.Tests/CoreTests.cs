@@ -6,7 +6,7 @@ namespace Membership.Repo.Tests;
 /// <summary>A core is a deterministic state machine. The analyzer bans calls; these tests ban what it cannot see.</summary>
 public partial class CoreTests
 {
-    private static readonly string[] Cores = ["Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover", "Node"];
+    private static readonly string[] Cores = ["Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover", "Node", "Witness"];
 
     public static TheoryData<string> CoreFiles => [.. Cores.SelectMany(core => Repository.Files($"src/{core}", ".cs"))];
 

@@ -7,9 +7,34 @@ namespace Membership.Repo.Tests;
 /// <summary>What the formatter would change and no analyzer of the build reports.</summary>
 public partial class FormatTests
 {
+    private const int ColumnsMax = 140;
+
     private static readonly string[] Folders = ["src", "tests", "samples", "bench"];
 
     private static IEnumerable<string> Files => Folders.SelectMany(folder => Repository.Files(folder, ".cs"));
+
+    // The resource table is not checked yet. The programs under Data are recorded as an earlier release had them.
+    [Fact]
+    public void Lines_fit_in_140_columns_apart_from_string_literals()
+    {
+        var tooWide =
+            from path in Files
+            where !path.StartsWith("src/Failover/", StringComparison.Ordinal) && !path.Contains("/Data/", StringComparison.Ordinal)
+            from line in FindWideLines(Repository.Read(path))
+            select $"{path}:{line}";
+
+        Assert.Equal("", string.Join('\n', tooWide));
+    }
+
+    [Theory]
+    [InlineData("var x = @;", true)]
+    [InlineData("// @", true)]
+    [InlineData("Run(); // \"@\"", true)]
+    [InlineData("Run(\"short\", @);", true)]
+    [InlineData("Run(\"@\");", false)]
+    [InlineData("Run($\"{x} @\");", false)]
+    public void Width_check_counts_code_and_comments_but_not_string_literals(string line, bool isTooWide) =>
+        Assert.Equal(isTooWide, FindWideLines(line.Replace("@", new string('x', ColumnsMax), StringComparison.Ordinal)).Any());
 
     [Fact]
     public void Using_directives_are_sorted_and_those_of_System_come_first() =>
@@ -33,6 +58,9 @@ public partial class FormatTests
     [InlineData("using System.Text;\nusing System.Globalization;\n")]
     [InlineData("using Membership.Links;\nusing System.Text;\n")]
     public void What_is_not_sorted_is_seen(string text) => Assert.False(IsSorted(text));
+
+    private static IEnumerable<int> FindWideLines(string source) =>
+        CSharpText.WithoutLiterals(source).Split('\n').Index().Where(static line => line.Item.Length > ColumnsMax).Select(static line => line.Index + 1);
 
     private static bool IsPlain(ReadOnlySpan<byte> file) => !file.StartsWith(Encoding.UTF8.Preamble) && !file.Contains((byte)'\r') && file is [] or [.., (byte)'\n'];
 

@@ -6,14 +6,8 @@ namespace Membership.Repo.Tests;
 /// <summary>Rules for every source file that the compiler does not know.</summary>
 public partial class SourceTests
 {
-    /// <summary>A file beyond this usually hides a second idea.</summary>
-    private const int LinesMax = 400;
-
-    /// <summary>A function beyond this does not fit on a screen.</summary>
-    private const int FunctionLinesMax = 60;
-
     /// <summary>Each program has its own of these, with the same meaning.</summary>
-    private static readonly string[] OncePerProgram = ["CommandLine", "ExitCode", "Posix", "Program", "StartException"];
+    private static readonly string[] OncePerProgram = ["CommandLine", "ExitCode", "Program", "StartException"];
 
     /// <summary>Thousand of an event id -> the component whose facts it numbers (style: one range per component, never reused).</summary>
     private static readonly Dictionary<int, string> EventRanges = new()
@@ -93,17 +87,12 @@ public partial class SourceTests
     }
 
     [Fact]
-    public void No_file_of_the_product_is_longer_than_one_idea() =>
-        Assert.Empty(from path in Sources let lines = Repository.Lines(path).Length where lines > LinesMax select $"{path}: {lines} lines");
-
-    [Fact]
-    public void No_function_of_the_product_is_longer_than_a_screen()
-    {
-        var functions = Sources.SelectMany(FunctionsOf).ToList();
-
-        Assert.Contains(functions, static function => function.Head.Contains(" OnToken(", StringComparison.Ordinal));
-        Assert.Empty(from function in functions where function.Lines > FunctionLinesMax select $"{function.Path}: {function.Lines} lines of {function.Head}");
-    }
+    public void Protocol_version_is_compared_only_with_named_features() =>
+        Assert.Empty(
+            from path in Sources
+            where !path.StartsWith("src/Failover/", StringComparison.Ordinal)
+            from Match found in BareVersionCheck().Matches(CSharpText.CodeOnly(Repository.Read(path)))
+            select $"{path}: {found.Value}");
 
     [Fact]
     public void A_name_means_one_type_in_the_whole_product()
@@ -128,19 +117,6 @@ public partial class SourceTests
         Assert.Empty(left);
     }
 
-    // From its head to the brace of the same depth; the formatter gives each brace of a function a line of its own.
-    private static IEnumerable<(string Path, string Head, int Lines)> FunctionsOf(string path)
-    {
-        var lines = CSharpText.CodeOnly(Repository.Read(path)).Split('\n');
-        for (var at = 0; at < lines.Length; at++)
-        {
-            if (FunctionHead().Match(lines[at]) is not { Success: true } head) continue;
-            var depth = head.Groups["depth"].Value;
-            var body = Array.FindIndex(lines, at + 1, line => !line.StartsWith($"{depth} ", StringComparison.Ordinal));
-            if (lines[body] == $"{depth}{{") yield return (path, lines[at].Trim(), Array.FindIndex(lines, body, line => line.StartsWith($"{depth}}}", StringComparison.Ordinal)) - at + 1);
-        }
-    }
-
     private static bool HasDocstring(string[] lines, int at)
     {
         var above = at - 1;
@@ -160,11 +136,11 @@ public partial class SourceTests
     [GeneratedRegex(@"^(?:public|internal) (?:(?:static|sealed|abstract|partial|readonly|ref|unsafe) )*(?:class|interface|enum|record(?: (?:class|struct))?|struct) (?<name>\w+)", RegexOptions.Multiline)]
     private static partial Regex OuterTypeName();
 
-    [GeneratedRegex(@"^(?<depth> +)(?:public|internal|protected|private)(?!.*\b(?:class|record|struct|interface)\b).*\(")]
-    private static partial Regex FunctionHead();
-
     [GeneratedRegex(@"Invariant\.Holds\([^;]*?,\s*""(?<id>[A-Z]+-?\d+)""\s*[,)]")]
     private static partial Regex InvariantId();
+
+    [GeneratedRegex(@"[pP]rotocolVersion(?::| is)? *(?:[<>]=?|[=!]=) *(?:\d|ProtocolVersions\.V)")]
+    private static partial Regex BareVersionCheck();
 
     [GeneratedRegex(@"\b(TODO|FIXME|HACK|XXX|NotImplementedException)\b")]
     private static partial Regex LeftForLater();

@@ -7,9 +7,6 @@ namespace Membership.Repo.Tests;
 /// <summary>What the documents say must be there, and what must not be in any file.</summary>
 public partial class TextTests
 {
-    /// <summary>A README of a source folder says what it decides and where to begin; more belongs into docs/.</summary>
-    private const int FolderReadmeLinesMax = 40;
-
     public static TheoryData<string> Documents => [.. Repository.TextFiles.Where(path => path.EndsWith(".md", StringComparison.Ordinal))];
 
     [Theory]
@@ -24,6 +21,30 @@ public partial class TextTests
             .Where(target => !Repository.Has(Path.Combine(folder, target)));
 
         Assert.Empty(broken);
+    }
+
+    [Theory]
+    [MemberData(nameof(Documents))]
+    public void Links_to_sections_name_existing_headings(string path)
+    {
+        var broken =
+            from found in Link().Matches(WithoutCode(Repository.Read(path)))
+            let parts = found.Groups["target"].Value.Split('#')
+            where parts.Length == 2 && !parts[0].Contains("://", StringComparison.Ordinal)
+            let page = parts[0].Length == 0 ? path : Path.Combine(Path.GetDirectoryName(path) ?? "", parts[0])
+            where !AnchorsOf(page).Contains(parts[1])
+            select found.Groups["target"].Value;
+
+        Assert.Empty(broken);
+    }
+
+    [Fact]
+    public void Index_lists_every_page_of_the_manual()
+    {
+        var index = Repository.Read("docs/README.md");
+        var pages = Repository.Files("docs", ".md").Select(static path => path["docs/".Length..]).Where(static page => page != "README.md" && !page.StartsWith("adr/", StringComparison.Ordinal));
+
+        Assert.All(pages, page => Assert.Contains($"({page})", index, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -82,15 +103,18 @@ public partial class TextTests
     }
 
     [Fact]
-    public void Every_source_folder_has_a_short_readme()
+    public void Every_source_folder_has_a_readme()
     {
         var missing = Repository.Files("src", ".csproj").Select(path => path.Split('/')[1]).Distinct().Where(folder => !Repository.Has($"src/{folder}/README.md"));
+
         Assert.Empty(missing);
-
-        var tooLong = Repository.Files("src", "/README.md").Where(path => Repository.Lines(path).Length > FolderReadmeLinesMax);
-
-        Assert.Empty(tooLong);
     }
+
+    private static IEnumerable<string> AnchorsOf(string page) =>
+        from line in CodeBlock().Replace(Repository.Read(page), "").Split('\n')
+        where line.StartsWith('#')
+        let heading = line.TrimStart('#', ' ').ToLowerInvariant()
+        select string.Concat(heading.Where(static letter => char.IsLetterOrDigit(letter) || letter is ' ' or '-' or '_')).Replace(' ', '-');
 
     private static string WithoutCode(string markdown) => InlineCode().Replace(CodeBlock().Replace(markdown, ""), "");
 

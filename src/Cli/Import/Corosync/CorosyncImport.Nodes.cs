@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Membership.Cli.Configuration;
-using Membership.Daemon.Text;
+using Membership.Settings;
 
 namespace Membership.Cli.Import.Corosync;
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using Membership.Cli.Import.Routers;
+using Membership.Settings;
 
 namespace Membership.Cli.Import.Corosync;
 
@@ -8,7 +9,6 @@ namespace Membership.Cli.Import.Corosync;
 internal sealed partial class CorosyncImport
 {
     private const int WitnessPort = 5403;
-    private const int HeuristicsMax = 16;
     private const int HostLengthMax = 253;
     private static readonly string[] SandboxedDirectories = ["/tmp/", "/var/tmp/", "/home/", "/root/"];
 
@@ -100,8 +100,8 @@ internal sealed partial class CorosyncImport
                 ReportActionNeeded(entry.Line, $"{Section}.{entry.Key}: not imported, because the program is not given by an absolute path");
             else if (words.Exists(static word => word.Length == 0 || word.Contains(' ', StringComparison.Ordinal)) || entry.Value.Contains('\\', StringComparison.Ordinal))
                 ReportActionNeeded(entry.Line, $"{Section}.{entry.Key}: not imported, because an argument is empty or contains a space or a backslash. Put the command in a script");
-            else if (commands.Count == HeuristicsMax)
-                ReportActionNeeded(entry.Line, $"{Section}.{entry.Key}: not imported, because at most {HeuristicsMax} heuristics are supported");
+            else if (commands.Count == ConfigurationLimits.HealthCommandsMax)
+                ReportActionNeeded(entry.Line, $"{Section}.{entry.Key}: not imported, because at most {ConfigurationLimits.HealthCommandsMax} heuristics are supported");
             else
             {
                 commands.Add(ImportedConfiguration.Quote(string.Join(' ', words)));

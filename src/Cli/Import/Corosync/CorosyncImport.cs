@@ -1,5 +1,6 @@
 using System.Globalization;
 using Membership.Cli.Configuration;
+using Membership.Settings;
 
 namespace Membership.Cli.Import.Corosync;
 
@@ -85,14 +86,14 @@ internal sealed partial class CorosyncImport
         if (token is null && coefficient is null && consensus is null)
             return (null, null);
         var errorsBefore = _notes.Count(static note => note.IsError);
-        var perNode = ParseNumber(coefficient, "totem.token_coefficient", 0, ImportRules.TokenMaxMs, TokenCoefficientMs);
+        var perNode = ParseNumber(coefficient, "totem.token_coefficient", 0, ConfigurationLimits.TokenMaxMs, TokenCoefficientMs);
         var configured = ParseNumber(token, "totem.token", 1, int.MaxValue, TokenDefaultMs);
         if (_notes.Count(static note => note.IsError) > errorsBefore)
             return (null, null); // The timeouts cannot be derived from an invalid value.
         var beyondTwo = _root.DescendantsAndSelf().Any(static section => section.Path == NodePath) ? Math.Max(0, nodes - 2) : 0;
-        var effective = Math.Clamp(configured + (beyondTwo * perNode), ImportRules.TokenMinMs, ImportRules.TokenMaxMs);
+        var effective = Math.Clamp(configured + (beyondTwo * perNode), ConfigurationLimits.TokenMinMs, ConfigurationLimits.TokenMaxMs);
         ReportInformation((token ?? coefficient ?? consensus)!.Line, // At least one of the three entries exists.
-            $"totem.token: {effective}ms, derived from {configured}ms{(beyondTwo == 0 ? "" : $" plus {perNode}ms for each node beyond two")} (allowed range {ImportRules.TokenMinMs}ms to {ImportRules.TokenMaxMs}ms); timing: lan would detect failures sooner");
+            $"totem.token: {effective}ms, derived from {configured}ms{(beyondTwo == 0 ? "" : $" plus {perNode}ms for each node beyond two")} (allowed range {ConfigurationLimits.TokenMinMs}ms to {ConfigurationLimits.TokenMaxMs}ms); timing: lan would detect failures sooner");
         if (consensus is null)
             return (effective, null);
         var requested = ParseNumber(consensus, "totem.consensus", 1, int.MaxValue, effective * 6 / 5);

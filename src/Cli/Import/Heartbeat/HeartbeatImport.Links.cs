@@ -1,7 +1,7 @@
 using System.Net;
 using Membership.Cli.Configuration;
-using Membership.Daemon.Configuration;
-using Membership.Daemon.Text;
+using Membership.Settings;
+using Membership.Text;
 
 namespace Membership.Cli.Import.Heartbeat;
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Membership.Settings;
 
 namespace Membership.Cli.Import.Heartbeat;
 
@@ -33,9 +34,9 @@ internal sealed partial class HeartbeatImport
         var resources = new List<ImportedResource>();
         foreach (var group in groups)
         {
-            if (resources.Count + group.Arguments.Count > ImportRules.ResourcesMax)
+            if (resources.Count + group.Arguments.Count > ConfigurationLimits.ResourcesMax)
             {
-                ReportError(group.Origin, $"this line exceeds the limit of {ImportRules.ResourcesMax} resources");
+                ReportError(group.Origin, $"this line exceeds the limit of {ConfigurationLimits.ResourcesMax} resources");
                 break;
             }
             var preferredNode = nodes.Find(node => IsSameHost(node.Name, group.Keyword));
@@ -94,9 +95,9 @@ internal sealed partial class HeartbeatImport
                 ReportActionNeeded(line.Origin, $"{line.Origin.Text}: a program that runs on every node belongs under the service manager; create a systemd unit for it with Restart=always");
         if (ipfailLines.Count > 0 && probes.Count == 0)
             ReportInformation(ipfailLines[0].Origin, $"{ipfailLines[0].Origin.Text}: had no effect without ping or ping_group");
-        if (probes.Count > ImportRules.ProbesMax)
-            ReportDifference(origins[^1], $"there are {probes.Count} ping nodes; only the first {ImportRules.ProbesMax} are imported");
-        return [.. probes.Distinct().Take(ImportRules.ProbesMax)];
+        if (probes.Count > ConfigurationLimits.HealthCommandsMax)
+            ReportDifference(origins[^1], $"there are {probes.Count} ping nodes; only the first {ConfigurationLimits.HealthCommandsMax} are imported");
+        return [.. probes.Distinct().Take(ConfigurationLimits.HealthCommandsMax)];
     }
 
     private void AddGroup(HeartbeatLine group, ImportedNode preferredNode, List<(string Key, string Value)> policy, bool isTwoNode, List<ImportedResource> resources)

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Membership.Cli.Configuration;
+using Membership.Settings;
 
 namespace Membership.Cli.Import.Heartbeat;
 
@@ -58,7 +59,7 @@ internal sealed partial class HeartbeatImport
             Cluster = ReadClusterName(),
             Source = _host.Folder,
             NewKeyReason = "heartbeat's key only authenticates, and uses weaker algorithms",
-            TokenMs = Math.Clamp((long)deadtime.TotalMilliseconds, ImportRules.TokenMinMs, ImportRules.TokenMaxMs),
+            TokenMs = Math.Clamp((long)deadtime.TotalMilliseconds, ConfigurationLimits.TokenMinMs, ConfigurationLimits.TokenMaxMs),
             TimingOrigins = timingOrigins,
             Quorum = isTwoNode ? [("mode", "two-node"), ("wait_for_all", "false"), ("start_wait", FormatMilliseconds(startWait))] : [("mode", "majority")],
             QuorumOrigins = isTwoNode ? startWaitOrigins : [],

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Membership.Settings;
 
 namespace Membership.Cli.Import.Routers;
 
@@ -69,9 +70,9 @@ internal sealed partial class KeepalivedImport
     private List<string> LimitProbes(KeepalivedLine section, IEnumerable<string> probes)
     {
         var all = probes.Distinct().ToList();
-        foreach (var probe in all.Skip(ImportRules.ProbesMax))
-            Report(NoteKind.Decision, section.Origin, $"{probe}: not imported; a resource has at most {ImportRules.ProbesMax} probes");
-        return [.. all.Take(ImportRules.ProbesMax)];
+        foreach (var probe in all.Skip(ConfigurationLimits.HealthCommandsMax))
+            Report(NoteKind.Decision, section.Origin, $"{probe}: not imported; a resource has at most {ConfigurationLimits.HealthCommandsMax} probes");
+        return [.. all.Take(ConfigurationLimits.HealthCommandsMax)];
     }
 
     private VirtualRouter ReadInstance(KeepalivedLine instance)

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Membership.Settings;
 
 namespace Membership.Cli.Import.Routers;
 
@@ -24,15 +25,15 @@ internal sealed record RouterConfiguration(string Name, string NewKeyReason, IRe
             ReportError(notes, routers[0].Origin, $"the imported files do not name the nodes; specify them with --nodes {SuggestNodesOption(options.Machine)}");
         if (routers.Count == 0 && !notes.Exists(static note => note.IsError))
             ReportError(notes, new OriginalLine(Hosts[0].File, 0, ""), "nothing to import, because no virtual IP was found (virtual_ipaddress in a vrrp_instance, or --addr for ucarp). If a script starts ucarp, pass the command line shown by ps -C ucarp -o args= after mbr config import --");
-        if (routers.Sum(static router => router.Addresses.Count + router.Hooks.Count) > ImportRules.ResourcesMax)
-            ReportError(notes, routers[^1].Origin, $"there are more than {ImportRules.ResourcesMax} virtual IPs and hooks");
+        if (routers.Sum(static router => router.Addresses.Count + router.Hooks.Count) > ConfigurationLimits.ResourcesMax)
+            ReportError(notes, routers[^1].Origin, $"there are more than {ConfigurationLimits.ResourcesMax} virtual IPs and hooks");
         if (notes.Exists(static note => note.IsError))
             return null;
 
         var nodes = options.Nodes.Select(static (node, index) => new ImportedNode(index + 1, node.Name, [.. node.Links.Select(IPEndPoint.Parse)], 1)).ToList();
         var isTwoNode = nodes.Count == 2;
         var failoverTimeout = routers.Min(static router => router.FailoverTimeout);
-        var token = Math.Clamp((long)failoverTimeout.TotalMilliseconds, ImportRules.TokenMinMs, ImportRules.TokenMaxMs);
+        var token = Math.Clamp((long)failoverTimeout.TotalMilliseconds, ConfigurationLimits.TokenMinMs, ConfigurationLimits.TokenMaxMs);
         var resources = new List<ImportedResource>();
         var lastResourceByRouter = new Dictionary<string, string>(StringComparer.Ordinal);
         var preferences = new RouterPreferenceResolver(Hosts, nodes, options.Machine);

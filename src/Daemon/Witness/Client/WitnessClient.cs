@@ -3,12 +3,12 @@ using System.Threading.Channels;
 using Grpc.Core;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
-using Membership.Daemon.Witness.Rule;
 using Membership.Grpc.Tls;
 using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Totem;
 using Membership.V1;
+using Membership.Witness;
 using Microsoft.Extensions.Logging;
 using WitnessAnswer = Membership.Quorum.WitnessResponse;
 

@@ -1,7 +1,7 @@
-using Membership.Daemon.Witness.Rule;
 using Membership.Links;
 using Membership.Totem;
 using Membership.V1;
+using Membership.Witness;
 using WitnessAnswer = Membership.Quorum.WitnessResponse;
 
 namespace Membership.Daemon.Witness.Client;

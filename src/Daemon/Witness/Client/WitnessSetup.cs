@@ -1,10 +1,10 @@
 using System.Globalization;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
-using Membership.Daemon.Witness.Rule;
 using Membership.Grpc.Tls;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Witness;
 using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Witness.Client;

@@ -1,7 +1,7 @@
 using System.Threading.Channels;
 using Membership.Daemon.State;
-using Membership.Daemon.Witness.Rule;
 using Membership.Links;
+using Membership.Witness;
 using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Witness.Server;

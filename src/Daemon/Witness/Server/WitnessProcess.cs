@@ -5,6 +5,7 @@ using Membership.Grpc.Server;
 using Membership.Grpc.Server.Tls;
 using Membership.Grpc.Tls;
 using Membership.KeeperContract;
+using Membership.Linux;
 using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Witness.Server;

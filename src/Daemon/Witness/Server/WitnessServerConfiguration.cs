@@ -2,6 +2,7 @@ using System.Net;
 using Membership.Daemon.Configuration;
 using Membership.Grpc.Tls;
 using Membership.Quorum;
+using Membership.Settings;
 
 namespace Membership.Daemon.Witness.Server;
 
@@ -66,7 +67,7 @@ internal sealed record WitnessServerConfiguration(IPEndPoint Listen, TlsFiles Tl
     {
         file.Require("listen", ListenRemedy);
         if (file.ReadString("listen", "an address and port", ListenRemedy) is not { } text) return new IPEndPoint(IPAddress.None, 0);
-        if (Units.TryParseEndPoint(text, out var address)) return address;
+        if (NodeAddress.TryParseEndPoint(text, out var address)) return address;
         file.AddError("listen", $"is {Printable.Quote(text)}, not an address and port. {ListenRemedy}");
         return address;
     }

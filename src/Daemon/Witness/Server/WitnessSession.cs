@@ -1,5 +1,5 @@
 using System.Threading.Channels;
-using Membership.Daemon.Witness.Rule;
+using Membership.Witness;
 
 namespace Membership.Daemon.Witness.Server;
 

@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using Membership.Daemon.State;
-using Membership.Daemon.Witness.Rule;
 using Membership.Links;
 using Membership.Totem;
+using Membership.Witness;
 
 namespace Membership.Daemon.Witness.Server;
 

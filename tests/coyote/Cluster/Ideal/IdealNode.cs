@@ -207,7 +207,7 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
 
     void IQuorumEffects.Persist(QuorumRecord record) => Record = record;
 
-    void IQuorumEffects.ChangeDone(ulong tag, string? error)
+    void IQuorumEffects.ChangeDone(ulong tag, NodeText? error)
     {
     }
 

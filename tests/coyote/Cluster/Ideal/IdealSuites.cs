@@ -77,7 +77,7 @@ public sealed class IdealSuites : ISuites
         IgnoredFields =
         [
             "TimerTable._earliest", "TimerTable._isStale", "TotemNode._packet", "TotemNode._incoming", "TotemNode._receivedJoin", "TotemNode._receivedCommit",
-            "List._version", "Queue._version", "SortedSet.version", "SortedDictionary._keys", "SortedDictionary._values", "QuorumNode.<MalformedCount>k__BackingField",
+            "NodeText._withIds", "List._version", "Queue._version", "SortedSet.version", "SortedDictionary._keys", "SortedDictionary._values", "QuorumNode.<MalformedCount>k__BackingField",
             "TotemNode._passedAt", "QuorumNode._confirmedRing", "QuorumNode._confirmedSince", "QuorumNode._allMembersContinued", "QuorumNode._carriedExclusiveFrom", // These affect only the lease times.
         ],
         Special = new()

@@ -1,9 +1,9 @@
 using System.Buffers.Binary;
 using Google.Protobuf;
-using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Streams.FastPath;
 using Membership.Grpc.Unix;
+using Membership.Requests;
 using Proto = Membership.V1;
 
 namespace Membership.Exploration.Hosts.Daemons;

@@ -1,8 +1,8 @@
 using System.Globalization;
-using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
 using Membership.Exploration.Hosts.Steering;
 using Membership.Links;
+using Membership.Linux;
 
 namespace Membership.Exploration.Hosts.Daemons;
 

@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Grpc.Core;
-using Membership.Daemon.Infrastructure;
 using Membership.Exploration.Hosts.Steering;
+using Membership.Requests;
 using Proto = Membership.V1;
 
 namespace Membership.Exploration.Hosts.Daemons;

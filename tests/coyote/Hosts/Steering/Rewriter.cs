@@ -21,7 +21,7 @@ internal sealed class Rewriter
         $"{TaskType}.WaitAsync", $"{TaskType}.WhenAny", $"{TaskType}.WhenAll", $"{TaskType}.Run", $"{TaskType}`1.WaitAsync", $"{SourceType}.CancelAsync",
         "System.Threading.ThreadPool.UnsafeQueueUserWorkItem", "System.Threading.Tasks.TaskScheduler.get_Default", "System.TimeProvider.get_System",
         "System.Diagnostics.Stopwatch.GetTimestamp", "System.Diagnostics.Stopwatch.GetElapsedTime",
-        "Membership.Daemon.Ring.Libc.TrySetNice", "Membership.Daemon.Ring.Libc.UseExactTimers",
+        "Membership.Linux.Libc.TrySetNice", "Membership.Linux.Libc.UseExactTimers",
     ];
 
     private static readonly HashSet<string> Accesses = ["System.Threading.Volatile", "System.Threading.Interlocked"];

@@ -11,7 +11,7 @@ namespace Membership.Exploration.Hosts.Steering;
 /// </remarks>
 internal sealed class SteeredAssemblies : AssemblyLoadContext
 {
-    private static readonly string[] Names = ["membershipd", "Membership.Client", "Membership.Grpc", "Membership.Grpc.Server", "Membership.Proto", "Membership.Exploration.Hosts"];
+    private static readonly string[] Names = ["membershipd", "Membership.Client", "Membership.Grpc", "Membership.Grpc.Server", "Membership.Proto", "Membership.Requests", "Membership.Web", "Membership.Exploration.Hosts"];
 
     private static readonly Lazy<SteeredAssemblies> Loaded = new(static () => new SteeredAssemblies());
 

@@ -2,12 +2,13 @@ using Grpc.Core;
 using Membership.Client;
 using Membership.Cpg;
 using Membership.Daemon.Groups;
-using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
 using Membership.Exploration.Hosts.Steering;
 using Membership.Explorer;
 using Membership.Links;
+using Membership.Linux;
+using Membership.Requests;
 using Membership.Totem;
 
 namespace Membership.Exploration.Hosts.Suites;

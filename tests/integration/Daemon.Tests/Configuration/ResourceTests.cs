@@ -3,6 +3,7 @@ using System.Text.Json;
 using Membership.Daemon.Configuration;
 using Membership.Failover;
 using Membership.Links;
+using Membership.Settings;
 
 namespace Membership.Daemon.Tests.Configuration;
 
@@ -184,9 +185,9 @@ public sealed class ResourceTests
     [Fact]
     public void Five_hundred_resources_are_read_and_one_more_is_refused()
     {
-        var lines = string.Concat(Enumerable.Range(0, ConfigurationReader.ResourcesMax).Select(i => $"  - {{ name: r{i}, type: process, command: [/bin/a]{(i == 0 ? "" : $", with: r{i - 1}")} }}\n"));
+        var lines = string.Concat(Enumerable.Range(0, ConfigurationLimits.ResourcesMax).Select(i => $"  - {{ name: r{i}, type: process, command: [/bin/a]{(i == 0 ? "" : $", with: r{i - 1}")} }}\n"));
 
-        Assert.Equal(ConfigurationReader.ResourcesMax, Good("resources:\n" + lines).Resources.Count);
+        Assert.Equal(ConfigurationLimits.ResourcesMax, Good("resources:\n" + lines).Resources.Count);
         var mistake = Assert.Single(Read("resources:\n" + lines + "  - { name: more, type: process, command: [/bin/a] }\n").Errors);
         Assert.Equal("m.yaml:8:3: resources has 501 entries, above the maximum of 500. Combine related services into one resource.", mistake.ToString());
     }

@@ -1,8 +1,8 @@
 using Membership.Cpg;
 using Membership.Daemon.Groups;
-using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Streams;
 using Membership.Links;
+using Membership.Requests;
 using Membership.Totem;
 
 namespace Membership.Daemon.Tests.Groups;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Membership.Cpg;
-using Membership.Daemon.Groups;
+using Membership.Requests;
 
 namespace Membership.Daemon.Tests.Groups;
 

@@ -1,9 +1,9 @@
 using Google.Protobuf;
 using Membership.Cpg;
 using Membership.Daemon.Groups;
-using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Streams;
 using Membership.Links;
+using Membership.Requests;
 using Membership.Totem;
 using Proto = Membership.V1;
 

@@ -1,6 +1,6 @@
+using Membership.Daemon.Access;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.History;
-using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
 using Membership.Dlm;
 using Membership.Links;
@@ -19,46 +19,46 @@ public sealed class ChronicleAbilityTests : IDisposable
     public async Task Who_stopped_the_daemon_is_told_and_nothing_that_follows_from_it()
     {
         var chronicle = Open();
-        await RunAsync(chronicle, async () =>
+        await RunAsync(chronicle, () =>
         {
-            await ((IDaemonModule)chronicle).HandOverAsync(isSigTerm: false);
+            chronicle.BeginShutdown();
             chronicle.Add(new RingEvent.FromNode(new NodeLogEvent.LocksFreed(new FreedLocks(new NodeId(2), 1, ["disk"]), default), default));
-            chronicle.RecordCommand("uid 0", "/membership.v1.AdminService/Leave", "{ }", "done");
+            chronicle.RecordCommand(new CompletedCall("root", "uid:0 pid:7", "membership.v1.AdminService/Leave", new V1.LeaveRequest(), null));
         });
 
         var history = Read();
 
         Assert.Equal(["start", "operator", "stop"], history.Select(static each => each.Kind));
-        Assert.Equal(("uid 0 asked n1 for Leave", "{ }"), (history[1].Text, history[1].Reason));
+        Assert.Equal(("root ran `mbr node stop` on n1", "caller uid:0 pid:7"), (history[1].Text, history[1].Reason));
     }
 
     [Fact]
     public async Task Only_a_daemon_that_was_not_stopped_has_ended_without_a_word()
     {
         var chronicle = Open();
-        await RunAsync(chronicle, () => ((IDaemonModule)chronicle).HandOverAsync(isSigTerm: true));
-        await RunAsync(Open(), static () => Task.CompletedTask);
-        await RunAsync(Open(), static () => Task.CompletedTask);
+        await RunAsync(chronicle, chronicle.BeginShutdown);
+        await RunAsync(Open(), static () => { });
+        await RunAsync(Open(), static () => { });
 
         var starts = Read().Where(static each => each.Kind == "start").Select(static each => each.Reason.EndsWith("did not shut down cleanly", StringComparison.Ordinal));
 
         Assert.Equal([false, false, true], starts);
     }
 
-    private static async Task RunAsync(IDaemonModule chronicle, Func<Task> work)
+    private static async Task RunAsync(HistoryRecorder chronicle, Action work)
     {
         using var ends = new CancellationTokenSource();
-        var running = Task.WhenAll(chronicle.Start(ends.Token).ToList());
-        await work();
+        var running = chronicle.RunAsync(ends.Token);
+        work();
         await ends.CancelAsync();
         await running;
     }
 
     private IReadOnlyList<HistoryEntry> Read() => new HistoryFile(_directory.FullName, static () => { }).Read();
 
-    private HistoryAbility Open()
+    private HistoryRecorder Open()
     {
         var configuration = ConfigurationReader.Read("/m.yaml", "cluster: lab\nkey_file: k\nnodes:\n  - { name: n1, id: 1, links: [\"10.0.0.1:5405\"] }\n"u8.ToArray(), "n1").Configuration!;   // not null: the file is valid
-        return new HistoryAbility(new NodeId(1), new CurrentConfiguration(configuration), new HistoryFile(_directory.FullName, static () => { }), TimeProvider.System);
+        return new HistoryRecorder(new NodeId(1), new CurrentConfiguration(configuration), new HistoryFile(_directory.FullName, static () => { }), TimeProvider.System);
     }
 }

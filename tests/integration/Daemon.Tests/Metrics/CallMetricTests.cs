@@ -112,8 +112,7 @@ public sealed class CallMetricTests
     public async Task A_failed_write_to_the_state_directory_is_counted_and_the_disk_is_unhealthy()
     {
         await using var node = await OneNode.StartAsync();
-        using var state = StateDirectory.Open(node.Path("disk"), acceptNewIdentity: false);   // a separate directory, so that the node's own stays intact
-        state.WriteFailed = node.Counters.RecordDiskError;
+        using var state = StateDirectory.Open(node.Path("disk"), acceptNewIdentity: false, onWriteFailed: node.Counters.RecordDiskError);   // a separate directory, so that the node's own stays intact
         var sink = new Sink();
         Directory.Delete(node.Path("disk"), recursive: true);
 
@@ -132,7 +131,7 @@ public sealed class CallMetricTests
     public async Task The_rest_of_the_certificates_time_is_measured_and_judged(double? days, bool isHealthy, string text)
     {
         await using var node = await OneNode.StartAsync();
-        node.Counters.CertificateTimeToExpiry = () => days is { } left ? TimeSpan.FromDays(left) + TimeSpan.FromSeconds(0.5) : null;
+        node.CertificateTimeToExpiry = () => days is { } left ? TimeSpan.FromDays(left) + TimeSpan.FromSeconds(0.5) : null;
 
         var (_, page) = await node.GetAsync("metrics");
         var check = HealthChecks.Evaluate(node.Source.Last, "keys_expiring");

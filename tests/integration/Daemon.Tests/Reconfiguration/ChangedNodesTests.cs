@@ -40,7 +40,7 @@ public sealed class ChangedNodesTests
     {
         await using var node = await OneNode.StartAsync(nodes: 2);
         var current = node.Identity.Configuration;
-        var snapshot = await node.Host.QueryAsync(ring => RingSnapshot.Capture(ring, new NodeStateTracker(new NodeId(1)), new Daemon.Counting.RingMetrics(new NodeId(1)), current.Value), CancellationToken.None);
+        var snapshot = await node.Host.QueryAsync(ring => RingSnapshot.Capture(ring, new NodeStateTracker(new NodeId(1)), new Daemon.Metrics.RingMetrics(new NodeId(1)), current.Value), CancellationToken.None);
         var views = new ProtoViews(current);
 
         current.Value = Nodes(1, 2, 3, 4);

@@ -1,5 +1,6 @@
 using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
+using Membership.Linux;
 
 namespace Membership.Daemon.Tests.Ring;
 

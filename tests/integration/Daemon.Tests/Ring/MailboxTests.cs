@@ -1,6 +1,7 @@
 using Membership.Cpg;
 using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
+using Membership.Linux;
 using Membership.Totem;
 
 namespace Membership.Daemon.Tests.Ring;

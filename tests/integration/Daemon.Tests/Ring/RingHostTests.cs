@@ -5,6 +5,7 @@ using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
 using Membership.Daemon.State;
 using Membership.Links;
+using Membership.Linux;
 using Membership.Node;
 using Membership.Quorum;
 using Membership.Replication;

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
-using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Ring;
 using Membership.Links;
+using Membership.Linux;
 
 namespace Membership.Daemon.Tests.Ring;
 

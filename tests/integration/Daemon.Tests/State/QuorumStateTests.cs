@@ -40,7 +40,7 @@ public sealed class QuorumStateTests
         {
             var sink = new Sink();
             var record = Record(9);
-            state.Persist(record with { Voting = record.Voting with { ProtocolVersion = QuorumOptions.NewestRules + 1 } }, sink);
+            state.Persist(record with { Voting = record.Voting with { ProtocolVersion = ProtocolVersions.Newest + 1 } }, sink);
         }
 
         var refused = Assert.Throws<StateException>(() => StateDirectory.Open(temporary.Path, acceptNewIdentity: false));

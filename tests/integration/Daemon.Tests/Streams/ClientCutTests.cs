@@ -1,13 +1,13 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Membership.Daemon.Groups;
+using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Metrics;
 using Membership.Daemon.Streams;
 using Membership.Daemon.Telemetry;
 using Membership.Daemon.Tests.Access;
 using Membership.Daemon.Tests.Groups;
 using Membership.Daemon.Tests.Telemetry;
-using Membership.Daemon.Text;
 using Membership.Grpc.Server.Services;
 using Membership.Grpc.Unix;
 using Proto = Membership.V1;
@@ -116,7 +116,7 @@ public sealed class ClientCutTests
         await using var node = await OneNode.StartAsync();
         var time = new HandTime();
         var cuts = new SlowClientLog(new RecordingLog(), time);
-        node.Counters.Clients = () => new ClientStreamStats(0, 0, 0, 1, cuts.SinceLastDisconnect);
+        node.Clients = () => new ClientStreamStats(0, 0, 0, 1, cuts.SinceLastDisconnect);
         using var open = new StreamLimiter(1, "tests are run by").Enter();
         Assert.Null(cuts.SinceLastDisconnect);
         cuts.RecordDisconnect(open, "pid:1", "its session", "It did not read.", "It has to join again");

@@ -1,7 +1,7 @@
 using Membership.Cpg;
-using Membership.Daemon.Infrastructure;
 using Membership.Daemon.Streams;
 using Membership.Links;
+using Membership.Requests;
 using Membership.Totem;
 using Proto = Membership.V1;
 

@@ -51,8 +51,7 @@ internal sealed class OneNode : IAsyncDisposable
         Identity = new DaemonIdentity(new CurrentConfiguration(Configuration), self, boot, AllowFaultInjection: true);
         var ring = new RingSnapshotSource<RingSample>(cancel => Host.QueryAsync(
             view => RingSample.Capture(view, states, Configuration, observer.Metrics, Configuration.Telemetry.Groups), cancel), TimeProvider.System);
-        ProcessSample Process() => ProcessSample.Capture(Counters, Configuration.KeyFile, _directory.FullName);
-        Source = new TelemetrySource(Identity, ring, Process);
+        ProcessSample Process() => ProcessSample.Capture(Counters, Configuration.KeyFile, _directory.FullName, new DaemonGauges(Clients(), CertificateTimeToExpiry(), WitnessGranted()));
 
         var current = Identity.Configuration;
         var status = new RingSnapshotSource<RingSnapshot>(cancel => Host.QueryAsync(view => RingSnapshot.Capture(view, states, observer.Metrics, Configuration), cancel), TimeProvider.System);
@@ -60,7 +59,8 @@ internal sealed class OneNode : IAsyncDisposable
         var sentences = new ProtoQuorum(current, new ProtoViews(current), () => new V1.WitnessState { Address = "127.0.0.9:5403" });
         var look = new ProblemFactsCollector(self, current, status, verdicts, Resources, Process, new HostInspector(file, _directory.FullName, TimeProvider.System), sentences, book, new ConfigurationReload(Host, Configuration, self.Name, keys, current), allowsFaults: true);
         var watch = new ProblemMonitor(Host, book, look.CollectAsync, TimeProvider.System);
-        Source.ProblemProvider = async cancel => (await watch.GetStatusAsync(cancel)).Problems;
+        GetProblems = async cancel => (await watch.GetStatusAsync(cancel)).Problems;
+        Source = new TelemetrySource(Identity, ring, Process, cancel => GetProblems(cancel));
     }
 
     public ClusterConfiguration Configuration { get; }
@@ -80,6 +80,17 @@ internal sealed class OneNode : IAsyncDisposable
 
     public TelemetrySource Source { get; }
 
+    // A test replaces these to stand in for modules that this node does not have.
+    public Func<ClientStreamStats> Clients { get; set; } = static () => default;
+
+    public Func<TimeSpan?> CertificateTimeToExpiry { get; set; } = static () => null;
+
+    public Func<bool?> WitnessGranted { get; set; } = static () => null;
+
+    public Func<CancellationToken, Task<IReadOnlyList<V1.Problem>>> GetProblems { get; set; }
+
+    public Func<Microsoft.AspNetCore.Http.HttpContext, Task<bool>> WebPage { get; set; } = static _ => Task.FromResult(false);
+
     public DaemonTelemetry? Telemetry { get; private set; }
 
     public HttpClient Page { get; private set; } = null!;   // set by StartAsync
@@ -92,7 +103,7 @@ internal sealed class OneNode : IAsyncDisposable
     {
         var node = new OneNode(telemetry, nodes);
         var page = FreePorts.Next(IPAddress.Loopback);
-        node.Telemetry = await DaemonTelemetry.StartAsync(node.Identity, node.Source, node.Host.Clock, page, node.Log);
+        node.Telemetry = await DaemonTelemetry.StartAsync(node.Identity, node.Source, node.Host.Clock, page, node.Log, context => node.WebPage(context));
         node.Page = new HttpClient { BaseAddress = node.Telemetry.Page, Timeout = TimeSpan.FromSeconds(30) };
         await node.Views.WaitAsync(0, CancellationToken.None).AsTask().WaitAsync(TimeSpan.FromSeconds(30));
         return node;

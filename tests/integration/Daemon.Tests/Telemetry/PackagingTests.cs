@@ -16,8 +16,8 @@ public sealed partial class PackagingTests
     {
         await using var node = await OneNode.StartAsync(nodes: 2);
         node.Counters.RecordDeniedCall("membership.v1.AdminService/SetVotes", "read");
-        node.Counters.CertificateTimeToExpiry = static () => TimeSpan.FromDays(20);
-        node.Counters.WitnessGranted = static () => true;
+        node.CertificateTimeToExpiry = static () => TimeSpan.FromDays(20);
+        node.WitnessGranted = static () => true;
         await using var runner = await OneNode.StartAsync(ResourceMetricTests.Section);   // a quorate one-node cluster, because a node without quorum exports no resource metrics
         await ResourceMetricTests.RunAsync(runner);
         var there = PageName().Matches((await node.GetAsync("metrics")).Text + (await runner.GetAsync("metrics")).Text).Select(found => found.Groups["name"].Value).ToHashSet();

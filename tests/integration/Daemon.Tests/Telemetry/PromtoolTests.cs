@@ -14,7 +14,7 @@ public sealed class PromtoolTests
     {
         await using var node = await OneNode.StartAsync("telemetry: { groups: [orders, \"a \\\"b\\\" \\\\ c\"] }\n", nodes: 3);
         node.Counters.RecordDeniedCall("membership.v1.AdminService/SetVotes", "read");
-        node.Counters.CertificateTimeToExpiry = static () => TimeSpan.FromDays(20);
+        node.CertificateTimeToExpiry = static () => TimeSpan.FromDays(20);
         await using var server = await GrpcServer.StartAsync(
             new GrpcServerSettings { SocketPath = node.Path("api.sock"), Options = node.Counters.Calls.Instrument(new GrpcServerOptions()) }, map => map.MapGrpcService(new TestServices()), CancellationToken.None);
         using var channel = UnixChannel.Open(node.Path("api.sock"));

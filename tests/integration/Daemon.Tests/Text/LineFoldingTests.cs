@@ -1,4 +1,4 @@
-using Membership.Daemon.Text;
+using Membership.Daemon.Infrastructure;
 
 namespace Membership.Daemon.Tests.Text;
 

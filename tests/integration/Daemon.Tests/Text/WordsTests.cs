@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 using Grpc.Core;
-using Membership.Daemon.Text;
+using Membership.Daemon.Infrastructure;
 using Membership.Links;
 
 namespace Membership.Daemon.Tests.Text;

@@ -6,6 +6,7 @@ using Membership.Daemon.Views;
 using Membership.Daemon.Web;
 using Membership.Daemon.WhatIf;
 using Membership.V1;
+using Membership.Web;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Membership.Daemon.Tests.Web;
@@ -140,7 +141,11 @@ public sealed class PicturePageTests : IAsyncLifetime, IDisposable
         var current = _node.Identity.Configuration;
         var here = new DaemonContext(_node.Host, _node.Identity, new QuorumHistory(_node.Views), new ProtoQuorum(current, new ProtoViews(current)), _node.Counters, _node.Path("state"), NullLogger.Instance);
         var json = new PageSerializer(showsReasons);
-        _node.Telemetry!.SetFallbackHandler(new WebPageHandler(new PageSnapshotSource(here, _ => Task.FromResult(_status), _node.Resources, json, () => _status.GetHashCode()), new WhatIfApi(here, _node.Resources), new HistoryAbility(here.Id, current, new HistoryFile(_node.Path("state"), static () => { }), TimeProvider.System), json, current, _stops.Token).TryHandleAsync);   // set by StartAsync
+        var file = new HistoryFile(_node.Path("state"), static () => { });
+        var recorder = new HistoryRecorder(here.Id, current, file, TimeProvider.System);
+        var history = new HistoryModule(recorder, file, _node.Resources.States, static _ => throw new NotSupportedException());
+        var source = new PageSnapshotSource(here, _ => Task.FromResult(_status), _node.Resources, json, () => _status.GetHashCode());
+        _node.WebPage = new WebPageHandler(source, new WhatIfApi(here, _node.Resources), history, json, current, _stops.Token).TryHandleAsync;
     }
 
     private static async Task<JsonElement> NextAsync(StreamReader live, string kind)

@@ -1,8 +1,8 @@
 using System.Net;
 using Membership.Daemon.Problems;
 using Membership.Daemon.Tests.Telemetry;
-using Membership.Daemon.Web;
 using Membership.V1;
+using Membership.Web;
 using Problem = Membership.V1.Problem;
 
 namespace Membership.Daemon.Tests.Web;
@@ -71,7 +71,7 @@ public sealed class RedactionTests
     {
         await using var node = await OneNode.StartAsync($"api: {{ page_shows: {shows}, page_hosts: [cluster.example] }}\n");
         var down = new Problem { Id = "resource-down:db", About = "db", Text = Secret, ToldBy = { 1 } };
-        node.Source.ProblemProvider = _ => Task.FromResult<IReadOnlyList<Problem>>([down]);
+        node.GetProblems = _ => Task.FromResult<IReadOnlyList<Problem>>([down]);
         node.Page.DefaultRequestHeaders.Host = host;
 
         var (status, text) = await node.GetAsync("healthz?verbose");
@@ -85,7 +85,7 @@ public sealed class RedactionTests
     public async Task Metrics_and_probes_quote_no_problem_and_work_under_any_host_name()
     {
         await using var node = await OneNode.StartAsync("api: { page_shows: reasons }\n");
-        node.Source.ProblemProvider = static _ => Task.FromResult<IReadOnlyList<Problem>>(
+        node.GetProblems = static _ => Task.FromResult<IReadOnlyList<Problem>>(
             [.. ProblemKind.All.Select(static kind => new Problem { Id = $"{kind.Name}:n1", About = "n1", Text = Secret })]);
         node.Page.DefaultRequestHeaders.Host = "scraper.example";
 

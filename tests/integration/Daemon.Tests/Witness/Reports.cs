@@ -1,7 +1,7 @@
-using Membership.Daemon.Witness.Rule;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Totem;
+using Membership.Witness;
 
 namespace Membership.Daemon.Tests.Witness;
 

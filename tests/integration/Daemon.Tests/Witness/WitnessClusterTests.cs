@@ -1,7 +1,6 @@
-using Membership.Daemon.Witness;
-using Membership.Daemon.Witness.Rule;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Witness;
 using static Membership.Daemon.Tests.Witness.Reports;
 
 namespace Membership.Daemon.Tests.Witness;

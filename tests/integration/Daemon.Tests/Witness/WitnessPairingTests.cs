@@ -1,10 +1,10 @@
 using Membership.Daemon.Witness;
 using Membership.Daemon.Witness.Client;
-using Membership.Daemon.Witness.Rule;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Totem;
 using Membership.V1;
+using Membership.Witness;
 using static Membership.Daemon.Tests.Witness.Reports;
 using View = Membership.Totem.View;
 using WireAnswer = Membership.V1.WitnessAnswer;

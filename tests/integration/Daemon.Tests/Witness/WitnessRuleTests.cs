@@ -1,7 +1,7 @@
-using Membership.Daemon.Witness.Rule;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.V1;
+using Membership.Witness;
 using static Membership.Daemon.Tests.Witness.Reports;
 
 namespace Membership.Daemon.Tests.Witness;

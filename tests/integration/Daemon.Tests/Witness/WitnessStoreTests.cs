@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
 using Membership.Daemon.State;
-using Membership.Daemon.Witness.Rule;
 using Membership.Daemon.Witness.Server;
 using Membership.Links;
+using Membership.Witness;
 using static Membership.Daemon.Tests.Witness.Reports;
 
 namespace Membership.Daemon.Tests.Witness;

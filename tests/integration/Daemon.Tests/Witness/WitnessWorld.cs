@@ -1,9 +1,9 @@
 using Membership.Daemon.Witness;
 using Membership.Daemon.Witness.Client;
-using Membership.Daemon.Witness.Rule;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Totem;
+using Membership.Witness;
 using View = Membership.Totem.View;
 using ViewMember = Membership.Totem.ViewMember;
 using WireAnswer = Membership.V1.WitnessAnswer;

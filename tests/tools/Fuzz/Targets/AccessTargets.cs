@@ -3,10 +3,10 @@ using Google.Protobuf;
 using Membership.Daemon.Access;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Witness;
-using Membership.Daemon.Witness.Rule;
 using Membership.Fuzz.Engine;
 using Membership.Grpc.Unix;
 using Membership.V1;
+using Membership.Witness;
 
 namespace Membership.Fuzz.Targets;
 

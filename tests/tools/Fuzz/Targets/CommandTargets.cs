@@ -7,8 +7,9 @@ using Membership.Cli.Run;
 using Membership.Cli.Text;
 using Membership.Client;
 using Membership.Daemon.Infrastructure;
-using Membership.Daemon.Text;
 using Membership.Fuzz.Engine;
+using Membership.Settings;
+using Membership.Text;
 
 namespace Membership.Fuzz.Targets;
 
@@ -49,7 +50,7 @@ internal sealed class UnitsTarget : Target
             case 1:
                 if (!Units.TryParseSize(text, out var size)) return 3;
                 return Units.TryParseSize(Units.Format(size), out var same) && same == size ? 2 : throw new BrokenPromiseException("a size does not round-trip");
-            case 2: return Units.TryParseEndPoint(text, out _) ? 4 : 5;
+            case 2: return NodeAddress.TryParseEndPoint(text, out _) ? 4 : 5;
             default: return ForeignAddress.Parse(text) is null ? 7 : 6;
         }
     }
@@ -146,12 +147,12 @@ internal sealed class DaemonArgumentsTarget : Target
     {
         try
         {
-            _ = Daemon.Base.CommandLine.Parse(Encoding.UTF8.GetString(input).Split('\n'));
+            _ = Daemon.Infrastructure.CommandLine.Parse(Encoding.UTF8.GetString(input).Split('\n'));
             return 0;
         }
         catch (StartException usage)
         {
-            return usage.ExitCode == Daemon.Base.ExitCode.Usage ? 1 : throw new BrokenPromiseException($"exit code {usage.ExitCode}");
+            return usage.ExitCode == Daemon.Infrastructure.ExitCode.Usage ? 1 : throw new BrokenPromiseException($"exit code {usage.ExitCode}");
         }
     }
 }

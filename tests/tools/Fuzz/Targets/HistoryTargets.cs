@@ -97,7 +97,7 @@ internal class ReplayFileTarget : DiskTarget
     }
 
     protected static IEnumerable<IReadOnlyList<DecisionStep>> Recordings =>
-        [ResourceBench.After(0, 1).Log.Steps, ResourceBench.After(QuorumOptions.ThirdRules, 4).Log.Steps];
+        [ResourceBench.After(0, 1).Log.Steps, ResourceBench.After(ProtocolVersions.V3, 4).Log.Steps];
 
     protected static byte[] FileOf(IReadOnlyList<DecisionStep> steps) =>
         DecisionFile.Create(new NodeId(1), steps, isTruncated: false, default, DateTimeOffset.UnixEpoch).ToBytes();

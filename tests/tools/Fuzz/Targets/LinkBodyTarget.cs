@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using Membership.Fuzz.Engine;
 using Membership.Links;
 
-
 namespace Membership.Fuzz.Targets;
 
 /// <summary>Fuzzes the decrypted body of a datagram from an authenticated member: heartbeats, probes, suspicions, frames and fragments.</summary>

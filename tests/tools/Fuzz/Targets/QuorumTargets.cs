@@ -85,7 +85,7 @@ internal sealed class QuorumMessageTarget : Target, IQuorumEffects
     {
     }
 
-    public void ChangeDone(ulong tag, string? error)
+    public void ChangeDone(ulong tag, NodeText? error)
     {
     }
 

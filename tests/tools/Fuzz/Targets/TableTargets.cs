@@ -19,11 +19,11 @@ internal abstract class TableTarget : Target
     public override int Weight => 2;
 
     /// <summary>The protocol versions for which seed inputs are generated.</summary>
-    protected static IEnumerable<uint> Versions => [0, QuorumOptions.ThirdRules];
+    protected static IEnumerable<uint> Versions => [0, ProtocolVersions.V3];
 
     public override int Run(ReadOnlySpan<byte> input) => !input.IsEmpty && Read(input[0], input[1..]) ? 0 : 1;
 
-    protected static uint VersionOf(byte selector) => selector % 128u % (QuorumOptions.NewestRules + 1);
+    protected static uint VersionOf(byte selector) => selector % 128u % (ProtocolVersions.Newest + 1);
 
     /// <summary>Passes the bytes to the table. Returns false if the product rejects them.</summary>
     protected abstract bool Read(byte selector, ReadOnlySpan<byte> bytes);

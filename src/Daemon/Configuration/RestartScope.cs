@@ -1,9 +1,0 @@
-namespace Membership.Daemon.Configuration;
-
-/// <summary>Determines which restart applies a setting that cannot be reloaded. Also compiled into mbr, so that both give the same advice.</summary>
-internal static class RestartScope
-{
-    /// <summary>Returns true if all nodes must restart at the same time, because nodes that differ in this setting cannot communicate. Otherwise a rolling restart is enough.</summary>
-    /// <param name="key">The key path of the setting.</param>
-    public static bool RequiresFullClusterRestart(string key) => key.Split('.')[0] is "cluster" or "ring" or "link_policy" or "link_priorities" or "datagram_max";
-}

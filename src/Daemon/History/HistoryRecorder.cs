@@ -1,0 +1,102 @@
+using System.Threading.Channels;
+using Membership.Daemon.Access;
+using Membership.Daemon.Configuration;
+using Membership.Failover;
+using Membership.Links;
+using RingEvent = Membership.Daemon.Ring.RingEvent;
+
+namespace Membership.Daemon.History;
+
+/// <summary>Records cluster events as this node observes them in the history file.</summary>
+/// <param name="self">The id of the local node.</param>
+/// <param name="current">The active configuration, used to look up node names.</param>
+/// <param name="file">Stores the history on disk.</param>
+/// <param name="time">The clock for event timestamps.</param>
+internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current, HistoryFile file, TimeProvider time)
+{
+    private const string StopKind = "stop";
+
+    private static readonly TimeSpan FlushInterval = TimeSpan.FromSeconds(1);
+
+    private readonly DateTimeOffset _startedAt = time.GetUtcNow();
+    private readonly Channel<(object What, DateTimeOffset At)> _reports = Channel.CreateBounded<(object What, DateTimeOffset At)>(new BoundedChannelOptions(4096) { SingleReader = true, FullMode = BoundedChannelFullMode.DropWrite });   // when the queue is full, new reports are dropped
+
+    private volatile bool _isStopping;
+
+    /// <summary>Queues a ring event if it is relevant to the history. Called on the ring thread; never blocks.</summary>
+    public void Add(RingEvent ringEvent)
+    {
+        if (ringEvent is RingEvent.View or RingEvent.Quorum or RingEvent.FromNode { Fact: Node.NodeLogEvent.Peer or Node.NodeLogEvent.Link or Node.NodeLogEvent.LocksFreed }) Enqueue(ringEvent);
+    }
+
+    /// <summary>Reports the active configuration as this node knows it. May be called repeatedly with the same configuration.</summary>
+    public void RecordActiveConfiguration(ClusterConfiguration configuration) => Enqueue(configuration);
+
+    /// <summary>Records a state-changing API call made by an operator or a client.</summary>
+    public void RecordCommand(CompletedCall call)
+    {
+        var text = CommandText.Describe(call, LocalNodeName, id => id <= ushort.MaxValue ? current.GetDisplayName(new NodeId((ushort)id)) : $"{id}");
+        var reason = call.Error is null ? $"caller {call.Identity}" : $"caller {call.Identity}; failed with {call.Error}";
+        Enqueue(new HistoryEntry(time.GetUtcNow(), "operator", text, [LocalNodeName]) { Reason = reason });
+    }
+
+    /// <summary>Reports a new state of the resource table.</summary>
+    public void RecordResources(FailoverState state) => Enqueue(state);
+
+    /// <summary>Notes that the daemon is shutting down cleanly. From now on only operator commands are recorded.</summary>
+    public void BeginShutdown() => _isStopping = true;
+
+    public string LocalNodeName => current.GetDisplayName(self);
+
+    /// <summary>Writes the queued events once a second, and a last time when cancelled.</summary>
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        await Task.Yield();   // do not delay startup by reading several megabytes of history
+        var earlierEntries = file.Read();
+        var builder = new HistoryEntryBuilder(self, current, earlierEntries);
+        file.Append([CreateStartEntry(earlierEntries is [.., var last] ? last : null)]);
+        using var timer = new PeriodicTimer(FlushInterval, time);
+        try
+        {
+            while (await timer.WaitForNextTickAsync(cancellationToken)) Flush(builder);
+        }
+        catch (OperationCanceledException)
+        {
+            // The daemon is stopping.
+        }
+
+        Flush(builder);
+        if (_isStopping) file.Append([new HistoryEntry(time.GetUtcNow(), StopKind, $"the daemon on {LocalNodeName} is stopping", [LocalNodeName])]);   // must be the last line: CreateStartEntry uses it to detect a clean shutdown
+    }
+
+    private void Flush(HistoryEntryBuilder builder)
+    {
+        List<HistoryEntry> entries = [];
+        while (_reports.Reader.TryRead(out var report))
+        {
+            entries.AddRange(report.What switch
+            {
+                RingEvent ringEvent => builder.CreateEntries(ringEvent, report.At),
+                FailoverState state => builder.CreateEntries(state, report.At),
+                ClusterConfiguration activeConfiguration => builder.CreateEntries(activeConfiguration, report.At),
+                _ => [(HistoryEntry)report.What],
+            });
+        }
+
+        entries.AddRange(builder.CreateSettledLinkEntries(time.GetUtcNow()));
+        file.Append(entries);
+    }
+
+    // A node that is leaving sees its peers disappear although they are still up, so only operator commands are recorded during shutdown.
+    private void Enqueue(object report)
+    {
+        if (!_isStopping || report is HistoryEntry) _reports.Writer.TryWrite((report, time.GetUtcNow()));
+    }
+
+    /// <summary>Creates the "daemon started" entry, which notes the gap in the history since the previous daemon's last entry.</summary>
+    private HistoryEntry CreateStartEntry(HistoryEntry? last)
+    {
+        var gap = last is null ? "" : $"this node has recorded no events since {last.At:yyyy-MM-dd HH:mm:ss} UTC{(last.Kind == StopKind ? "" : "; the previous daemon did not shut down cleanly")}";
+        return new HistoryEntry(_startedAt, "start", $"the daemon on {LocalNodeName} started", [LocalNodeName]) { Reason = gap };
+    }
+}

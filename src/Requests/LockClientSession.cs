@@ -1,0 +1,69 @@
+using Google.Protobuf;
+using Membership.Dlm;
+using Membership.V1;
+
+namespace Membership.Requests;
+
+/// <summary>The daemon's side of one lock client. No member may block, because the ring thread calls them.</summary>
+public abstract class LockClientSession
+{
+    private readonly TaskCompletionSource _detached = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>The reason that the session ended: it lost its locks, or the client stopped reading. Null while the session is active.</summary>
+    public string? EndReason { get; private set; }
+
+    /// <summary>True if the client can migrate its session to another node.</summary>
+    public bool CanMigrate { get; set; }
+
+    /// <summary>The highest number of locks that the session has held or requested at one time.</summary>
+    protected int PeakLockCount { get; private set; }
+
+    /// <summary>Completes when the client has been unregistered from this daemon.</summary>
+    public Task Detached => _detached.Task;
+
+    /// <summary>Signals that responses are queued. After <see cref="Send(in LockEvent)"/>, the caller raises it once per turn of the ring thread.</summary>
+    public BatchSignal ResponsesReady { get; } = new();
+
+    /// <summary>Converts a lock event into a response for the client, or ends the session if its locks are lost.</summary>
+    public void Send(in LockEvent lockEvent)
+    {
+        switch (lockEvent.Kind)
+        {
+            case LockEventKind.Granted: Enqueue(new HoldResponse { Granted = new LockGranted { Request = lockEvent.Request, Mode = ProtoLocks.ToProto(lockEvent.Mode), Token = lockEvent.Token, Value = ByteString.CopyFrom(lockEvent.Value), InDoubt = lockEvent.IsInDoubt, Takings = lockEvent.AcquisitionsAllowed } }); break;
+            case LockEventKind.Wanted: Enqueue(new HoldResponse { Wanted = new LockWanted { Request = lockEvent.Request, Mode = ProtoLocks.ToProto(lockEvent.Mode) } }); break;
+            case LockEventKind.Busy: Enqueue(CreateRefusal(lockEvent.Request, LockRefusal.Busy, "another client holds the lock, or may still hold it")); break;
+            case LockEventKind.Deadlock: Enqueue(CreateRefusal(lockEvent.Request, LockRefusal.Deadlock, $"waiting would deadlock: {lockEvent.DeadlockDescription ?? "another holder is already waiting for this one"}")); break;
+            case LockEventKind.Lost: Close("the locks of this client are lost: it did not renew its lease, it migrated to another node, or this node was partitioned from the cluster"); break;
+            case LockEventKind.Resumed: Enqueue(new HoldResponse { Resumed = new LockResumed() }); break;
+            default: throw new System.Diagnostics.UnreachableException($"unknown lock event {lockEvent.Kind}");
+        }
+    }
+
+    public void Send(HoldResponse response)
+    {
+        Enqueue(response);
+        ResponsesReady.Raise();
+    }
+
+    /// <summary>Records how many locks the session holds or requests. Called on the ring thread, before their responses arrive.</summary>
+    public void ExpectResponsesFor(int lockCount) => PeakLockCount = Math.Max(PeakLockCount, lockCount);
+
+    public void Refuse(ulong request, LockRefusal reason, string message) => Send(CreateRefusal(request, reason, message));
+
+    /// <summary>Marks the client as unregistered from this daemon.</summary>
+    public void Detach() => _detached.TrySetResult();
+
+    protected void Close(string reason)
+    {
+        EndReason ??= reason;
+        OnEnd(EndReason);
+        ResponsesReady.Raise();
+    }
+
+    protected abstract void OnEnd(string reason);
+
+    /// <summary>Queues a response for the client, preserving order.</summary>
+    protected abstract void Enqueue(HoldResponse response);
+
+    private static HoldResponse CreateRefusal(ulong request, LockRefusal reason, string message) => new() { Refused = new LockRefused { Request = request, Reason = reason, Message = message } };
+}

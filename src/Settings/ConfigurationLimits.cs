@@ -1,0 +1,35 @@
+namespace Membership.Settings;
+
+/// <summary>Limits and defaults of the configuration file that the daemon enforces and the importers of <c>mbr</c> must respect.</summary>
+public static class ConfigurationLimits
+{
+    /// <summary>The maximum number of resources in a cluster.</summary>
+    public const int ResourcesMax = 500;
+
+    /// <summary>The maximum number of probes of one resource, and of heuristics of a witness.</summary>
+    public const int HealthCommandsMax = 16;
+
+    /// <summary>The maximum length of a network interface's name on Linux.</summary>
+    public const int InterfaceNameMax = 15;
+
+    /// <summary>The maximum number of fencing levels of a node, and of fence devices in one level.</summary>
+    public const int FenceDevicesMax = 8;
+
+    /// <summary>The minimum of <c>timing.token</c>, in milliseconds.</summary>
+    public const int TokenMinMs = 50;
+
+    /// <summary>The maximum of <c>timing.token</c>, in milliseconds.</summary>
+    public const int TokenMaxMs = 60_000;
+
+    /// <summary>The default of a fence device's <c>off_within</c>.</summary>
+    public static readonly TimeSpan OffWithinDefault = TimeSpan.FromSeconds(10);
+
+    /// <summary>The maximum of a fence device's <c>off_within</c>.</summary>
+    public static readonly TimeSpan OffWithinMax = TimeSpan.FromMinutes(10);
+
+    /// <summary>The default of <c>fencing.delay</c>.</summary>
+    public static readonly TimeSpan FencingDelayDefault = TimeSpan.FromSeconds(12);
+
+    /// <summary>The maximum of <c>fencing.delay</c>.</summary>
+    public static readonly TimeSpan FencingDelayMax = TimeSpan.FromHours(1);
+}

@@ -1,0 +1,451 @@
+// The page for people. It draws what the daemon says and decides nothing: also "what if" is answered by the cluster's own rules.
+// Text from the cluster is only ever set as text, so that no name, reason or last line of a program can become markup.
+
+const OLD_AFTER_MS = 3000;          // without a beat of the daemon its picture is old
+const MOVED_FOR_MS = 10 * 60_000;   // so long a service is marked that has moved
+const SECRET = location.hash.slice(1);   // of `mbr page`, which can also do what it shows
+const COPIED_FOR_MS = 2000;         // how long a copy button shows its result
+const NODE_WIDTH_MIN = 140;
+const PAST_AFTER_MS = 1500;           // what has just happened is written down by then
+const $ = id => document.getElementById(id);
+
+let cluster = null;                 // the last picture
+let ages = { now: 0, since_ms: {} };
+let heard = 0;                      // when the last beat came, by this browser's clock
+let selected = null;                // "node/2" or "service/web"
+let game = null;                    // what somebody supposes, with its answer
+const networks = new Set();         // a daemon that hears nobody names none, and machines stay where they are
+let events = [];                    // what happened, the oldest first
+let past = null;                    // the cluster after one of them, in place of now
+let losses = [];                    // what the loss of each machine would do, as far as it was asked
+let copied = null;                  // the last use of a copy button: { text, at, result }
+const moved = new Map();            // service -> { from, at }: seen since this page is open
+
+// Paths are relative, so that a reverse proxy can serve the page below any path.
+const get = (path, method = 'GET') => fetch(path, { method, headers: SECRET ? { 'X-Membership-Secret': SECRET } : {} });
+
+// ---------- building elements
+
+function put(element, attributes, children) {
+  for (const [name, value] of Object.entries(attributes ?? {})) {
+    if (value === undefined || value === null || value === false) continue;
+    if (name === 'onclick') element.addEventListener('click', value);
+    else if (name.startsWith('--')) element.style.setProperty(name, value);
+    else if (name === 'style') for (const [rule, set] of Object.entries(value)) element.style.setProperty(rule, set);
+    else element.setAttribute(name, value);
+  }
+  element.append(...children.flat(9).filter(child => child !== null && child !== undefined && child !== false));
+  return element;
+}
+const h = (tag, attributes, ...children) => put(document.createElement(tag), attributes, children);
+const button = (name, attributes, ...children) => h('button', { type: 'button', 'data-name': name, ...attributes }, ...children);
+
+// A state has a shape of its own: disc with a tick, triangle, octagon with a cross, disc with a question mark.
+const SHAPES = {
+  good: ['--good', 'M8 1a7 7 0 1 0 0 14A7 7 0 0 0 8 1Z', 'M4.6 8.3 7 10.7 11.5 5.6'],
+  here: ['--rail', 'M8 1a7 7 0 1 0 0 14A7 7 0 0 0 8 1Z', 'M4.6 8.3 7 10.7 11.5 5.6'],
+  warning: ['--warn-line', 'M8 1.2 15.4 14.6H.6Z', 'M8 6v4M8 12v.6'],
+  bad: ['--bad-line', 'M5 1h6l4 4v6l-4 4H5l-4-4V5Z', 'M5.2 5.2l5.6 5.6M10.8 5.2l-5.6 5.6'],
+  unknown: ['--rail', 'M8 1a7 7 0 1 0 0 14A7 7 0 0 0 8 1Z', 'M6 6.2a2 2 0 1 1 2 2.2v1.1M8 11.6v.6'],
+};
+function icon(kind) {
+  const [colour, ground, sign] = SHAPES[kind];
+  const svg = (tag, attributes, ...children) => put(document.createElementNS('http://www.w3.org/2000/svg', tag), attributes, children);
+  return svg('svg', { class: 'icon', viewBox: '0 0 16 16', 'aria-hidden': 'true' },
+    svg('path', { d: ground, fill: `var(${colour})` }),
+    svg('path', { d: sign, fill: 'none', stroke: 'var(--panel)', 'stroke-width': 1.9, 'stroke-linecap': 'round' }));
+}
+
+// ---------- words
+
+const list = names => names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
+const many = (count, word) => `${count} ${word}${count === 1 ? '' : 's'}`;
+function span(ms) {
+  if (ms < 9950) return `${(ms / 1000).toFixed(1)} s`;
+  if (ms < 60_000) return `${Math.round(ms / 1000)} s`;
+  if (ms < 3_600_000) return `${Math.floor(ms / 60_000)} min`;
+  return ms < 86_400_000 ? `${Math.floor(ms / 3_600_000)} h ${Math.floor(ms / 60_000) % 60} min` : many(Math.floor(ms / 86_400_000), 'day');
+}
+function clock(ms) {
+  const at = new Date(ms);
+  const time = at.toLocaleTimeString([], { hourCycle: 'h23' });
+  if (at.toDateString() === new Date().toDateString()) return time;
+  return `${at.toLocaleDateString([], { month: 'short', day: 'numeric' })} ${time}`;
+}
+const nameOf = id => cluster.nodes.find(node => node.id === id)?.name ?? `node ${id}`;
+const isOld = () => performance.now() - heard > OLD_AFTER_MS;
+
+// A service is what runs with nothing else, and all that runs with it.
+function services() {
+  return cluster.services.filter(each => !cluster.services.some(other => other.name === each.with)).map(first => {
+    const parts = [first];
+    for (const part of parts) parts.push(...cluster.services.filter(each => each.with === part.name));
+    const worst = parts.find(part => ['failed', 'blocked', 'unknown'].includes(part.state)) ?? parts.find(part => part.state !== 'running') ?? first;
+    return { name: first.name, label: parts.map(part => part.name).join(' + '), owner: first.owner, state: worst.state, reason: worst.reason, needsOperator: parts.some(part => part.needs_operator), worst: worst.name };
+  });
+}
+
+// ---------- the head: is anybody without service, and may one go on sleeping?
+
+function headline(all) {
+  const away = cluster.nodes.filter(node => node.state !== 'member').map(node => node.name);
+  const named = is => all.filter(is).map(service => service.worst);
+  const lost = named(service => service.state === 'unknown');
+  const sick = named(service => service.state !== 'unknown' && (service.needsOperator || service.state === 'failed'));
+  const between = named(service => !service.needsOperator && ['starting', 'stopping', 'blocked'].includes(service.state));
+  const stopped = named(service => service.state === 'stopped');
+  const rest = `All services are running${stopped.length ? ` except ${list(stopped)}` : ''}`;
+  const critical = cluster.problems.find(problem => problem.level === 'critical');
+  if (!cluster.quorum.quorate) return ['bad', `${cluster.asked} has no quorum: no services can run on this node.`];
+  const parts = [];
+  if (away.length) parts.push(`${list(away)} ${away.length > 1 ? 'are' : 'is'} missing.`);
+  if (sick.length) parts.push(`${list(sick)} ${sick.length > 1 ? 'are' : 'is'} not running.`);
+  else if (lost.length) parts.push(`The state of ${list(lost)} is unknown.`);
+  else if (between.length) parts.push(`${list(between)} ${between.length > 1 ? 'are' : 'is'} not running yet.`);
+  else if (critical) parts.push(critical.text);
+  else if (away.length && all.length) parts.push(`${rest}.`);
+  if (parts.length) return [sick.length || lost.length || critical ? 'bad' : 'warning', parts.join(' ')];
+  return cluster.state === 'healthy' ? ['good', 'The cluster is healthy.'] : ['warning', all.length ? `${rest}, but redundancy is reduced.` : 'Redundancy is reduced.'];
+}
+
+function drawHead(all) {
+  const [kind, title] = headline(all);
+  if (isOld()) {
+    document.title = `? ${cluster.cluster}: no response`;
+    return $('head').replaceChildren(icon('unknown'), h('div', { class: 'summary' },
+      h('h1', {}, `No response from ${cluster.asked} for ${span(performance.now() - heard)}.`),
+      h('p', {}, `The current cluster state is unknown. Last status at ${clock(ages.now)}: ${title}`)));
+  }
+  document.title = `${{ good: '✓', warning: '▲', bad: '✖' }[kind]} ${cluster.cluster}: ${title}`;
+  if ($('head').querySelector('h1')?.textContent !== title) $('spoken').textContent = title;
+  $('head').replaceChildren(icon(kind), h('div', { class: 'summary' }, h('h1', {}, title), h('p', {}, `${cluster.quorum.reason.replace(/\.$/, '')}. ${cluster.next}`)), drawVotes());
+}
+
+function drawVotes() {
+  const votes = cluster.nodes.flatMap(node => Array(node.votes).fill(node.state === 'member' ? 'vote' : 'vote missing'));
+  if (cluster.witness) votes.push(...Array(cluster.witness.votes).fill(`vote witness${cluster.witness.granted ? '' : ' missing'}`));
+  votes.sort((left, right) => left.includes('missing') - right.includes('missing'));
+  const boxes = votes.slice(0, 40).map(look => h('span', { class: look }));
+  boxes.splice(cluster.quorum.needed, 0, h('span', { class: 'needed' }));
+  return h('div', { class: 'votes', role: 'img', 'aria-label': cluster.quorum.reason }, boxes);
+}
+
+const isAlike = (one, other) => one.next === other.next && one.id.split(':')[0] === other.id.split(':')[0];
+
+function drawProblems() {
+  const like = problem => problem.level === 'note' ? cluster.problems.filter(other => other.level === 'note' && isAlike(other, problem)) : [problem];   // a note of each node says it once
+  $('problems').replaceChildren(...isOld() ? [] : cluster.problems.filter(problem => like(problem)[0] === problem).slice(0, 12).map(problem =>
+    h('li', { class: problem.level }, h('b', {}, problem.text), like(problem).length > 1 && h('div', { class: 'dim' }, `And ${like(problem).length - 1} similar.`), problem.next, problem.command && h('div', {}, command(problem.on ? `${problem.command}     # on ${problem.on}` : problem.command)))));
+}
+
+function command(text) {
+  const label = copied?.text === text && performance.now() - copied.at < COPIED_FOR_MS ? copied.result : 'copy';
+  return button(`copy ${text}`, { class: 'command', title: 'copy', onclick: () => copy(text) },
+    h('code', {}, text), h('small', { class: 'dim' }, label));
+}
+
+// navigator.clipboard exists only with HTTPS and on localhost, and the user can deny it.
+async function copy(text) {
+  const isCopied = navigator.clipboard
+    ? await navigator.clipboard.writeText(text).then(() => true, () => copyBySelection(text))
+    : copyBySelection(text);
+  copied = { text, at: performance.now(), result: isCopied ? 'copied' : 'the browser blocked copying' };
+  $('spoken').textContent = copied.result;
+  draw();
+}
+
+function copyBySelection(text) {
+  const focused = document.activeElement;
+  const field = h('textarea', { readonly: '', style: { position: 'fixed', top: '0', opacity: '0' } }, text);
+  document.body.append(field);
+  field.select();
+  const isCopied = document.execCommand('copy');
+  field.remove();
+  focused?.focus({ preventScroll: true });
+  return isCopied;
+}
+
+// ---------- the picture: places follow from the configuration alone, so that nothing jumps when something happens
+
+function drawPicture(all) {
+  for (const node of cluster.nodes) for (const link of Object.keys(node.links)) networks.add(link);
+  const links = [...networks].sort();
+  const most = Math.max(2, Math.floor($('picture').clientWidth / NODE_WIDTH_MIN));
+  const perRow = Math.ceil(cluster.nodes.length / Math.ceil(cluster.nodes.length / most));
+  const isDense = all.length > cluster.nodes.length * 6;
+  const rows = [];
+  for (let at = 0; at < cluster.nodes.length; at += perRow) {
+    rows.push(h('div', { class: 'row', '--columns': perRow, '--links': links.length },
+      links.map((link, index) => h('div', { class: 'rail', style: { top: `${16 + index * 10}px` } }, h('span', {}, link))),
+      cluster.nodes.slice(at, at + perRow).map(node => drawNode(node, all, links, isDense))));
+  }
+  const nowhere = all.filter(service => ownerOf(service) === 0);
+  const tray = past?.isBlind ? ['This node had no quorum, so it ran no services. The state of the other nodes at that time is unknown.']
+    : past ? [nowhere.length ? 'Not running, or state unknown:' : 'All services were running.', nowhere.slice(0, 12).map(service => drawService(service)), nowhere.length > 12 && `and ${nowhere.length - 12} more`]
+    : !cluster.quorum.quorate ? [icon('bad'), 'This node has no quorum, so it runs no services. The state of the other nodes is unknown.']
+    : nowhere.length ? [icon(nowhere.some(service => service.state !== 'stopped') ? 'bad' : 'unknown'), 'Not running:', nowhere.slice(0, 12).map(service => drawService(service)), nowhere.length > 12 && `and ${nowhere.length - 12} more`]
+    : all.some(service => service.state !== 'running') && !game ? [icon('warning'), `${all.filter(service => service.state === 'running').length} of ${many(all.length, 'service')} running.`]
+    : all.length ? [icon('good'), all.length === 1 ? 'The service is running.' : all.length === 2 ? 'Both services are running.' : `All ${all.length} services are running.`] : ['No services are configured.'];
+  $('picture').className = `panel${game ? ' scenario' : past ? ' past' : ''}${isOld() ? ' old' : ''}`;
+  $('picture').replaceChildren(drawBar(), ...rows, h('div', { class: 'nowhere' }, tray));
+}
+
+function drawBar() {
+  if (isOld()) return h('div', { class: 'bar' }, h('strong', {}, `Stale: last updated at ${clock(ages.now)}`));
+  if (game) return h('div', { class: 'bar' }, h('div', {}, h('strong', {}, `What if ${game.title}? `), game.result), button('back to now', { class: 'act', onclick: leaveGame }, 'Back to live view'));
+  if (past) return h('div', { class: 'bar' }, h('strong', {}, `State at ${clock(past.at)}`), button('back to now', { class: 'act', onclick: leavePast }, 'Back to live view'));
+  return h('div', { class: 'bar' }, h('strong', {}, 'Live'), h('span', { class: 'dim' }, `${clock(ages.now)}, as seen by ${cluster.asked}`));
+}
+
+// In a game machines and services stand where they would be.
+const isThere = node => past ? past.members?.includes(node.name) ?? true : game?.then ? game.then.members.includes(node.id) : node.state === 'member';
+const changeOf = service => game?.then?.changes.find(change => change.name === service.name);
+const idOf = name => cluster.nodes.find(node => node.name === name)?.id ?? 0;
+const ownerOf = service => past ? past.isBlind ? 0 : idOf(past.owners[service.name]) : changeOf(service) ? changeOf(service).to : service.owner;
+
+function drawNode(node, all, links, isDense) {
+  const there = isThere(node);
+  const own = all.filter(service => ownerOf(service) === node.id);
+  const left = all.filter(service => ownerOf(service) !== node.id && cameFrom(service) === node.name);
+  const how = past ? there ? '' : 'was missing' : !there ? game ? 'would be missing' : `${{ 'held-out': 'not admitted', unreachable: { left: 'stopped', ended: 'daemon down' }[node.absence] ?? 'unreachable' }[node.state]} for ${span(ages.since_ms[node.name] ?? 0)}`
+    : node.standby ? 'standby' : !cluster.quorum.quorate ? 'no quorum' : own.length === 0 && all.length ? 'idle' : '';
+  return h('div', { class: `node${there ? past || cluster.quorum.quorate ? '' : ' silent' : ' missing'}`, 'aria-current': selected === `node/${node.id}` },
+    links.map((link, index) => node.links[link] !== undefined || node.name === cluster.asked
+      ? button(`cable ${node.id}/${link}`, {
+        class: `cable${!there || (node.links[link] ?? 'up') !== 'up' ? ' down' : ''}`, tabindex: -1, style: { left: `${18 + index * 16}px`, height: `${17 + (links.length - index) * 10}px` },
+        title: `What if this link fails? (link ${link} of ${node.name})`, 'aria-label': `link ${link}: ${node.links[link] ?? 'up'}`, onclick: () => suppose(`cable=${node.id}/${link}`, `link ${link} of ${node.name} fails`),
+      }) : null),
+    button(`node ${node.id}`, { class: 'name', onclick: () => select(`node/${node.id}`) },
+      icon(there ? past || cluster.quorum.quorate ? 'here' : 'bad' : 'warning'), h('b', {}, node.name), h('span', { class: 'of' }, many(node.votes, 'vote')), how && h('span', { class: 'how' }, how)),
+    h('ul', { class: isDense ? 'many' : '' }, own.map(service => h('li', {}, drawService(service))),
+      !isDense && left.map(service => h('li', {}, h('span', { class: 'service left' }, h('span', {}, service.label), h('small', {}, ownerOf(service) ? `to ${nameOf(ownerOf(service))}` : 'not running'))))));
+}
+
+function cameFrom(service) {
+  if (past) return past.from[service.name] ?? null;
+  const change = changeOf(service);
+  if (change) return change.from ? nameOf(change.from) : null;
+  const last = moved.get(service.name);
+  return !game && last && Date.now() - last.at < MOVED_FOR_MS ? last.from : null;
+}
+
+function drawService(service) {
+  const isBad = ['failed', 'blocked', 'unknown'].includes(service.state) && !game && !past;
+  const from = cameFrom(service);
+  const note = isBad || service.state !== 'running' && !game && !past ? service.state : from && ownerOf(service) ? `from ${from}` : null;
+  return button(`service ${service.name}`, {
+    class: `service${isBad ? ' bad' : service.state === 'stopped' && !past ? ' stopped' : from ? ' came' : ''}`, title: service.label, 'aria-current': selected === `service/${service.name}`, onclick: () => select(`service/${service.name}`),
+  }, isBad && icon('bad'), h('span', {}, service.label), note && h('small', {}, note));
+}
+
+// ---------- details, and what if
+
+function drawSide(all) {
+  if (isOld()) return $('side').replaceChildren(h('section', {}, h('h2', {}, 'What to do'), h('p', {}, `Check that membershipd is running on ${cluster.asked}, or run this on another node:`), command('mbr status')));
+  if (past) return $('side').replaceChildren(h('section', {}, h('h2', {}, new Date(past.at).toLocaleString([], { hourCycle: 'h23' })), h('h3', {}, past.text), past.reason && h('p', {}, past.reason)));
+  const [kind, name] = (selected ?? '').split('/');
+  const node = kind === 'node' && cluster.nodes.find(each => each.id === Number(name));
+  const service = kind === 'service' && all.find(each => each.name === name);
+  $('side').replaceChildren(...[game && drawGame(), !game && node && drawMachine(node, all), !game && service && drawReason(service), !game && !node && !service && drawLosses()].filter(Boolean));
+}
+
+function drawMachine(node, all) {
+  const own = all.filter(service => service.owner === node.id);
+  const ask = (question, title, label) => button(question, { class: 'act', onclick: () => suppose(question, title) }, label);
+  return h('section', {}, h('h2', {}, 'Node'), h('h3', {}, node.name),
+    h('p', {}, own.length ? `Runs ${list(own.slice(0, 12).map(service => service.label))}${own.length > 12 ? ` and ${own.length - 12} more` : ''}.` : 'Runs no services.'),
+    Object.entries(node.links).map(([link, state]) => h('p', { class: 'dim' }, `Link ${link}: ${state}`)),
+    h('h2', {}, `What if ${node.name} …`),
+    h('div', { class: 'acts' }, node.state === 'member'
+      ? [ask(`power=${node.id}`, `${node.name} loses power`, 'loses power'), node.standby ? ask(`online=${node.id}`, `${node.name} leaves standby`, 'leaves standby') : ask(`standby=${node.id}`, `${node.name} enters standby`, 'enters standby for maintenance')]
+      : ask(`back=${node.id}`, `${node.name} rejoins`, 'rejoins')));
+}
+
+function drawReason(service) {
+  const others = cluster.nodes.filter(node => node.state === 'member' && node.id !== service.owner);
+  return h('section', {}, h('h2', {}, 'Service'), h('h3', {}, service.label),
+    h('p', {}, service.owner ? `${service.state} on ${nameOf(service.owner)}` : service.state, service.reason && `: ${service.reason.replace(/\.$/, '')}`, '.'),
+    command(`mbr why ${service.worst}`), h('h2', {}, `What if ${service.name} …`),
+    h('div', { class: 'acts' }, others.slice(0, 8).map(node => button(`move ${node.id}`, { class: 'act', onclick: () => suppose(`move=${encodeURIComponent(service.name)}/${node.id}`, `${service.name} moves to ${node.name}`) }, `moves to ${node.name}`)),
+      service.state === 'stopped'
+        ? button('start', { class: 'act', onclick: () => suppose(`start=${encodeURIComponent(service.name)}`, `${service.name} is started`) }, 'is started')
+        : button('stop', { class: 'act', onclick: () => suppose(`stop=${encodeURIComponent(service.name)}`, `${service.name} is stopped`) }, 'is stopped')));
+}
+
+function drawLosses() {
+  return h('section', {}, h('h2', {}, 'What if a node loses power?'), losses.map(loss =>
+    button(loss.question, { class: `row-button${loss.isBad ? ' bad' : ''}`, onclick: () => suppose(loss.question, loss.title) }, icon(loss.isBad ? 'bad' : 'here'), h('span', {}, h('b', {}, loss.name), ` ${loss.result}`))));
+}
+
+function drawGame() {
+  const then = game.then;
+  return h('section', {}, h('h2', {}, 'What if'), h('h3', {}, game.title), h('p', {}, game.result),
+    then && [
+      then.notes.map(note => h('p', {}, note)),
+      then.changes.length > 0 && h('table', {}, then.changes.slice(0, 20).map(change => h('tr', {},
+        h('td', {}, h('b', {}, change.name)), h('td', {}, `${change.from ? nameOf(change.from) : 'not running'} → ${change.to ? nameOf(change.to) : 'not running'}`, change.reason && h('div', { class: 'dim' }, change.reason))))),
+      h('p', {}, `Afterwards: ${then.quorum.replace(/\.$/, '')}. ${then.next}`),
+      then.command
+        ? [command(then.command), SECRET && button('do it', { class: 'act do', onclick: doIt }, `Apply: ${game.title}`)]
+        : h('p', { class: 'dim' }, 'This is only a simulation. The cluster has not been changed.')]);
+}
+
+// ---------- what if: the daemon answers
+
+function resultOf(then) {
+  if (!then.quorate) return 'Quorum is lost and all services stop.';
+  const down = then.changes.filter(change => !change.to && change.needs_operator).map(change => change.name);
+  const silent = then.changes.filter(change => change.to && change.silent_ms > 0);
+  const parts = [];
+  if (silent.length) parts.push(`${silent.length < 4 ? list(silent.map(change => change.name)) : many(silent.length, 'service')} down for at least ${span(silent[0].silent_ms)}`);
+  if (down.length) parts.push(`${down.length < 4 ? list(down) : many(down.length, 'service')} down until an operator acts`);
+  if (!parts.length) {
+    for (const [what, is] of [['moved to another node', change => change.from && change.to], ['started', change => !change.from && change.to], ['stopped', change => !change.to]]) {
+      const count = then.changes.filter(is).length;
+      if (count) parts.push(`${many(count, 'service')} ${what}`);
+    }
+  }
+  if (!parts.length) parts.push('no services move');
+  return `${parts.join(', ')}.`;
+}
+
+async function ask(question) {
+  const answer = await get(`whatif?${question}`);
+  return answer.ok ? { then: await answer.json() } : { problem: await answer.text() };
+}
+
+async function suppose(question, title) {
+  past = null;
+  showTime();
+  game = { question, title, result: 'simulating …' };
+  draw();
+  const { then, problem } = await ask(question).catch(() => ({ problem: 'The daemon is not responding.' }));
+  if (game?.question !== question) return;   // somebody asks something else by now
+  game = { question, title, then, result: then ? resultOf(then) : problem };
+  $('spoken').textContent = `What if ${title}: ${game.result}`;
+  draw();
+}
+
+// Refused where the cluster has changed since the answer was given.
+async function doIt() {
+  const { question, title, then } = game;
+  game = { question, title, result: 'applying …' };
+  draw();
+  const answer = await get(`do?${question}&era=${then.era}&place=${then.place}`, 'POST').catch(() => null);
+  if (game?.question === question) game = answer?.ok ? null : { question, title, result: answer ? await answer.text() : 'mbr page is no longer responding.' };
+  draw();
+}
+function leaveGame() { game = null; draw(); }
+function select(what) { selected = selected === what ? null : what; game = past = null; showTime(); draw(); }
+
+// ---------- what happened, the latest first, and how the cluster was then
+
+async function readPast() {
+  const answer = await get('history').catch(() => null);
+  if (!answer?.ok) return;
+  ({ events } = await answer.json());
+  $('events').replaceChildren(...events.map((event, place) =>
+    h('li', { class: event.failure ? 'bad' : '' }, button(`event ${event.at}`, { class: 'dim', title: new Date(event.at).toLocaleString(), 'aria-label': `show the state at ${clock(event.at)}`, onclick: () => goTo(place) }, clock(event.at)),
+      h('span', {}, event.text, event.silent_ms > 0 && `, downtime ${span(event.silent_ms)}`, event.reason && h('span', { class: 'dim' }, ` · ${event.reason.replace(/\.$/, '')}`)))).reverse());
+  showTime();
+}
+
+// The line of time: one step for each event, and the last one is now.
+function showTime() {
+  const slider = $('time');
+  slider.max = events.length;
+  slider.value = past ? events.findIndex(event => event.at === past.at && event.text === past.text) : events.length;
+  slider.setAttribute('aria-valuetext', past ? `${clock(past.at)}: ${past.text}` : 'now');
+}
+
+function goTo(place) {
+  game = null;
+  past = null;
+  if (place < events.length) {
+    past = { ...events[place], members: null, owners: {}, from: {} };   // who was there is not known before the first change that is told
+    for (const event of events.slice(0, place + 1)) {
+      if (event.members.length) past.members = event.members;
+      if (['quorum', 'no-quorum'].includes(event.kind)) past.isBlind = event.kind === 'no-quorum';
+      const before = past.owners[event.service];
+      past.from = before && before !== event.owner ? { [event.service]: before } : {};
+      if (event.service !== undefined) past.owners[event.service] = event.owner;
+    }
+  }
+  showTime();
+  draw();
+}
+const leavePast = () => goTo(events.length);
+$('time').addEventListener('input', () => goTo(Number($('time').value)));
+
+let asking = 0;
+async function askAboutLosses() {
+  const turn = ++asking;
+  const found = [];
+  for (const node of cluster.quorum.quorate ? cluster.nodes.filter(each => each.state === 'member') : []) {
+    const question = `power=${node.id}`;
+    const { then } = await ask(question).catch(() => ({}));
+    if (turn !== asking) return;   // the cluster has changed meanwhile
+    if (then) found.push({ question, name: node.name, title: `${node.name} loses power`, result: resultOf(then), isBad: !then.quorate || then.changes.some(change => change.needs_operator) });
+  }
+  losses = found;
+  draw();
+}
+
+// ---------- drawing, and what comes from the daemon
+
+function draw() {
+  if (!cluster) return;
+  const focus = document.activeElement?.dataset?.name;
+  const all = services();
+  drawHead(all);
+  drawProblems();
+  drawPicture(all);
+  drawSide(all);
+  if (focus) [...document.querySelectorAll('[data-name]')].find(element => element.dataset.name === focus)?.focus({ preventScroll: true });
+}
+
+function takePicture(next) {
+  if (cluster) for (const service of next.services) {
+    const before = cluster.services.find(each => each.name === service.name);
+    if (before?.owner && before.owner !== service.owner) moved.set(service.name, { from: nameOf(before.owner), at: Date.now() });
+  }
+  cluster = next;
+  game = null;   // its answer was for the cluster as it was
+  draw();
+  askAboutLosses();
+  setTimeout(readPast, PAST_AFTER_MS);
+}
+
+function take(event) {
+  const [, kind, data] = event.match(/^event: (\w+)\ndata: (.*)$/s) ?? [];
+  heard = performance.now();
+  if (kind === 'picture') takePicture(JSON.parse(data));
+  else if (kind === 'beat') { ages = JSON.parse(data); if (!game) draw(); }
+}
+
+// Not by EventSource, which sends no header.
+async function listen() {
+  for (;;) {
+    try {
+      const reader = (await get('live')).body.pipeThrough(new TextDecoderStream()).getReader();
+      let text = '';
+      for (let part = await reader.read(); !part.done; part = await reader.read()) {
+        const events = (text + part.value).split('\n\n');
+        text = events.pop();
+        events.forEach(take);
+      }
+    } catch { /* the daemon is gone: the page says so, and asks again */ }
+    await new Promise(again => setTimeout(again, 1000));
+  }
+}
+listen();
+setInterval(() => { if (isOld()) draw(); }, 1000);
+
+addEventListener('resize', draw);
+document.addEventListener('keydown', event => {
+  if (event.key === 'Escape') { if (past) leavePast(); else if (game) leaveGame(); else if (selected) select(selected); }
+  const step = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
+  const names = [...document.querySelectorAll('.name')];
+  const at = names.indexOf(event.target.closest?.('.name'));
+  if (step && at >= 0) { names[at + step]?.focus(); event.preventDefault(); }
+});
