@@ -4,11 +4,11 @@ namespace Membership.Bench.Detect;
 
 /// <summary>The command-line options of the failure detection benchmark.</summary>
 /// <param name="Runs">How many times each failure is repeated.</param>
-/// <param name="Look">How long to observe the cluster under a fault that must not cause a view change.</param>
-/// <param name="Only">The measurements to run, as keys of <see cref="Measurements.All"/>.</param>
+/// <param name="ObservationTime">How long to observe the cluster under a fault that must not cause a view change.</param>
+/// <param name="SelectedMeasurements">The measurements to run, as keys of <see cref="Measurements.All"/>.</param>
 /// <param name="Nodes">The number of nodes in the cluster.</param>
 /// <param name="Timing">The timing profile of the daemons.</param>
-internal sealed record DetectOptions(int Runs, TimeSpan Look, IReadOnlyList<string> Only, int Nodes, string Timing)
+internal sealed record DetectOptions(int Runs, TimeSpan ObservationTime, IReadOnlyList<string> SelectedMeasurements, int Nodes, string Timing)
 {
     /// <summary>Parses the command line. Returns null if it is invalid.</summary>
     public static DetectOptions? Parse(string[] arguments)
@@ -22,8 +22,8 @@ internal sealed record DetectOptions(int Runs, TimeSpan Look, IReadOnlyList<stri
             switch (arguments[i])
             {
                 case "--runs" when number > 0: options = options with { Runs = number }; break;
-                case "--look" when number > 0: options = options with { Look = TimeSpan.FromSeconds(number) }; break;
-                case "--only" when value.Split(',').All(Measurements.All.ContainsKey): options = options with { Only = value.Split(',') }; break;
+                case "--look" when number > 0: options = options with { ObservationTime = TimeSpan.FromSeconds(number) }; break;
+                case "--only" when value.Split(',').All(Measurements.All.ContainsKey): options = options with { SelectedMeasurements = value.Split(',') }; break;
                 case "--nodes" when number is >= 3 and <= 16: options = options with { Nodes = number }; break;
                 case "--timing" when value is "lan" or "fast": options = options with { Timing = value }; break;
                 default: return null;

@@ -10,141 +10,141 @@ internal static class Measurements
     public const int LoadBytes = 300;
     private const int Seed = 5;
 
-    private static readonly TimeSpan ViewLimit = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan RejoinLimit = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan ViewTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RejoinTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan PauseLength = TimeSpan.FromMilliseconds(300);
 
     /// <summary>The pause between runs. The cluster holds down a node that repeatedly drops out within 5 s of joining (flapping), and the runs must not trigger that.</summary>
-    private static readonly TimeSpan Rest = TimeSpan.FromSeconds(5.5);
+    private static readonly TimeSpan PauseBetweenRuns = TimeSpan.FromSeconds(5.5);
     private static readonly TimeSpan SettleLimit = TimeSpan.FromSeconds(6);
 
     /// <summary>All measurements by name, in the order of the result table.</summary>
-    public static IReadOnlyDictionary<string, Func<DetectOptions, IAsyncEnumerable<Row>>> All { get; } =
-        new Dictionary<string, Func<DetectOptions, IAsyncEnumerable<Row>>>
+    public static IReadOnlyDictionary<string, Func<DetectOptions, IAsyncEnumerable<ResultRow>>> All { get; } =
+        new Dictionary<string, Func<DetectOptions, IAsyncEnumerable<ResultRow>>>
         {
-            ["kill"] = KillAsync,
-            ["cut"] = CutAsync,
-            ["stop"] = StopAsync,
-            ["restart"] = RestartAllAsync,
-            ["loss"] = LossAsync,
-            ["pauses"] = PausesAsync,
-            ["one-way"] = options => SettleAsync("one-way link failure", options, network => network.Deafen(2, towards: 1)),
-            ["mesh"] = options => SettleAsync("link failure between two of three nodes", options, network => network.Separate(1, 2)),
+            ["kill"] = MeasureKillAsync,
+            ["cut"] = MeasureIsolationAsync,
+            ["stop"] = MeasureCleanStopAsync,
+            ["restart"] = MeasureFullRestartAsync,
+            ["loss"] = MeasurePacketLossAsync,
+            ["pauses"] = MeasurePausesAsync,
+            ["one-way"] = options => MeasureStabilizationAsync("one-way link failure", options, network => network.DropPacketsFrom(2, source: 1)),
+            ["mesh"] = options => MeasureStabilizationAsync("link failure between two of three nodes", options, network => network.BlockTraffic(1, 2)),
         };
 
-    private static async IAsyncEnumerable<Row> KillAsync(DetectOptions options)
+    private static async IAsyncEnumerable<ResultRow> MeasureKillAsync(DetectOptions options)
     {
-        await using var cluster = await NamespaceCluster.StartAsync(Plan(options));
-        List<TimeSpan> killed = [], back = [];
+        await using var cluster = await NamespaceCluster.StartAsync(CreatePlan(options));
+        List<TimeSpan> killed = [], rejoined = [];
         for (var run = 0; run < options.Runs; run++)
         {
             var victim = cluster.Nodes[run % cluster.Nodes.Count];
             ClusterNode[] others = [.. cluster.Nodes.Where(node => node != victim)];
-            await using var load = new TwoLoads(others);
+            await using var load = new TwoSenderLoad(others);
             await using var views = await ViewWatch.StartAsync(cluster, others);
 
-            var at = Stopwatch.GetTimestamp();
+            var startedAt = Stopwatch.GetTimestamp();
             victim.Daemon.Kill();
-            killed.Add(await views.FirstAsync(at, others, ViewLimit));
+            killed.Add(await views.MeasureTimeToViewAsync(startedAt, others, ViewTimeout));
 
-            await victim.Daemon.ExitAsync(ViewLimit);
-            at = Stopwatch.GetTimestamp();
+            await victim.Daemon.WaitForExitAsync(ViewTimeout);
+            startedAt = Stopwatch.GetTimestamp();
             victim.Start();
-            back.Add(await views.FirstAsync(at, cluster.Nodes, RejoinLimit));
-            await cluster.OneViewAsync(RejoinLimit);
+            rejoined.Add(await views.MeasureTimeToViewAsync(startedAt, cluster.Nodes, RejoinTimeout));
+            await cluster.WaitForViewAsync(RejoinTimeout);
         }
 
-        yield return Row.OfTimes("SIGKILL: new view on all survivors", killed, TimeSpan.FromSeconds(0.2));
-        yield return Row.OfTimes("restart after SIGKILL: node has rejoined (including process startup)", back, TimeSpan.FromSeconds(3));
+        yield return ResultRow.FromTimes("SIGKILL: new view on all survivors", killed, TimeSpan.FromSeconds(0.2));
+        yield return ResultRow.FromTimes("restart after SIGKILL: node has rejoined (including process startup)", rejoined, TimeSpan.FromSeconds(3));
     }
 
-    private static async IAsyncEnumerable<Row> CutAsync(DetectOptions options)
+    private static async IAsyncEnumerable<ResultRow> MeasureIsolationAsync(DetectOptions options)
     {
-        await using var cluster = await NamespaceCluster.StartAsync(Plan(options));
+        await using var cluster = await NamespaceCluster.StartAsync(CreatePlan(options));
         List<TimeSpan> cut = [], alone = [], healed = [];
         for (var run = 0; run < options.Runs; run++)
         {
             var victim = cluster.Nodes[run % cluster.Nodes.Count];
             ClusterNode[] others = [.. cluster.Nodes.Where(node => node != victim)];
-            await using var load = new TwoLoads(others);
+            await using var load = new TwoSenderLoad(others);
             await using var views = await ViewWatch.StartAsync(cluster, cluster.Nodes);
 
             cluster.Network.SetCable(victim.Id, link: 0, plugged: false);
-            var at = Stopwatch.GetTimestamp();
+            var startedAt = Stopwatch.GetTimestamp();
             cluster.Network.SetCable(victim.Id, link: 1, plugged: false);
-            cut.Add(await views.FirstAsync(at, others, ViewLimit));
-            alone.Add(await views.FirstAsync(at, [victim], ViewLimit));
+            cut.Add(await views.MeasureTimeToViewAsync(startedAt, others, ViewTimeout));
+            alone.Add(await views.MeasureTimeToViewAsync(startedAt, [victim], ViewTimeout));
 
             cluster.Network.SetCable(victim.Id, link: 0, plugged: true);
-            at = Stopwatch.GetTimestamp();
+            startedAt = Stopwatch.GetTimestamp();
             cluster.Network.SetCable(victim.Id, link: 1, plugged: true);
-            healed.Add(await views.FirstAsync(at, cluster.Nodes, RejoinLimit));
-            await cluster.OneViewAsync(RejoinLimit);
-            await Task.Delay(Rest);
+            healed.Add(await views.MeasureTimeToViewAsync(startedAt, cluster.Nodes, RejoinTimeout));
+            await cluster.WaitForViewAsync(RejoinTimeout);
+            await Task.Delay(PauseBetweenRuns);
         }
 
-        yield return Row.OfTimes("both links of a node unplugged: new view on all other nodes", cut, TimeSpan.FromSeconds(1));
-        yield return Row.OfTimes("both links of a node unplugged: new view on the isolated node", alone, TimeSpan.FromSeconds(1));
-        yield return Row.OfTimes("links reconnected: common view on all nodes", healed, TimeSpan.FromSeconds(1.5));
+        yield return ResultRow.FromTimes("both links of a node unplugged: new view on all other nodes", cut, TimeSpan.FromSeconds(1));
+        yield return ResultRow.FromTimes("both links of a node unplugged: new view on the isolated node", alone, TimeSpan.FromSeconds(1));
+        yield return ResultRow.FromTimes("links reconnected: common view on all nodes", healed, TimeSpan.FromSeconds(1.5));
     }
 
-    private static async IAsyncEnumerable<Row> StopAsync(DetectOptions options)
+    private static async IAsyncEnumerable<ResultRow> MeasureCleanStopAsync(DetectOptions options)
     {
-        await using var cluster = await NamespaceCluster.StartAsync(Plan(options));
+        await using var cluster = await NamespaceCluster.StartAsync(CreatePlan(options));
         List<TimeSpan> stopped = [];
         for (var run = 0; run < options.Runs; run++)
         {
             var victim = cluster.Nodes[run % cluster.Nodes.Count];
             ClusterNode[] others = [.. cluster.Nodes.Where(node => node != victim)];
-            await using var load = new TwoLoads(others);
+            await using var load = new TwoSenderLoad(others);
             await using var views = await ViewWatch.StartAsync(cluster, others);
 
-            var at = Stopwatch.GetTimestamp();
+            var startedAt = Stopwatch.GetTimestamp();
             victim.Daemon.Terminate();
-            stopped.Add(await views.FirstAsync(at, others, ViewLimit));
+            stopped.Add(await views.MeasureTimeToViewAsync(startedAt, others, ViewTimeout));
 
-            await victim.Daemon.ExitAsync(ViewLimit);
+            await victim.Daemon.WaitForExitAsync(ViewTimeout);
             victim.Start();
-            await cluster.OneViewAsync(RejoinLimit);
+            await cluster.WaitForViewAsync(RejoinTimeout);
         }
 
-        yield return Row.OfTimes("SIGTERM: new view on all other nodes", stopped, TimeSpan.FromSeconds(0.3));
+        yield return ResultRow.FromTimes("SIGTERM: new view on all other nodes", stopped, TimeSpan.FromSeconds(0.3));
     }
 
-    private static async IAsyncEnumerable<Row> RestartAllAsync(DetectOptions options)
+    private static async IAsyncEnumerable<ResultRow> MeasureFullRestartAsync(DetectOptions options)
     {
-        await using var cluster = await NamespaceCluster.StartAsync(Plan(options));
+        await using var cluster = await NamespaceCluster.StartAsync(CreatePlan(options));
         List<TimeSpan> times = [];
         for (var run = 0; run < options.Runs; run++)
         {
             foreach (var node in cluster.Nodes) node.Daemon.Kill();
-            foreach (var node in cluster.Nodes) await node.Daemon.ExitAsync(ViewLimit);
+            foreach (var node in cluster.Nodes) await node.Daemon.WaitForExitAsync(ViewTimeout);
             foreach (var node in cluster.Nodes) node.Start();
-            var at = Stopwatch.GetTimestamp();
-            await cluster.OneViewAsync(RejoinLimit);
-            times.Add(Stopwatch.GetElapsedTime(at));
+            var startedAt = Stopwatch.GetTimestamp();
+            await cluster.WaitForViewAsync(RejoinTimeout);
+            times.Add(Stopwatch.GetElapsedTime(startedAt));
         }
 
-        yield return Row.OfTimes("all daemons killed and restarted: common view on all nodes (including process startup)", times, TimeSpan.FromSeconds(5));
+        yield return ResultRow.FromTimes("all daemons killed and restarted: common view on all nodes (including process startup)", times, TimeSpan.FromSeconds(5));
     }
 
-    private static async IAsyncEnumerable<Row> LossAsync(DetectOptions options)
+    private static async IAsyncEnumerable<ResultRow> MeasurePacketLossAsync(DetectOptions options)
     {
-        await using var cluster = await NamespaceCluster.StartAsync(Plan(options));
-        foreach (var node in cluster.Nodes) cluster.Network.Lose(node.Id, percent: 10);
+        await using var cluster = await NamespaceCluster.StartAsync(CreatePlan(options));
+        foreach (var node in cluster.Nodes) cluster.Network.AddPacketLoss(node.Id, percent: 10);
 
-        yield return await LookAsync("10 % packet loss on every node", cluster, options.Look, () => Task.Delay(options.Look));
+        yield return await ObserveUnderFaultAsync("10 % packet loss on every node", cluster, options.ObservationTime, () => Task.Delay(options.ObservationTime));
     }
 
-    private static async IAsyncEnumerable<Row> PausesAsync(DetectOptions options)
+    private static async IAsyncEnumerable<ResultRow> MeasurePausesAsync(DetectOptions options)
     {
-        await using var cluster = await NamespaceCluster.StartAsync(Plan(options));
+        await using var cluster = await NamespaceCluster.StartAsync(CreatePlan(options));
         var random = new Random(Seed);
 
-        yield return await LookAsync("300 ms pauses (SIGSTOP) of random nodes", cluster, options.Look, async () =>
+        yield return await ObserveUnderFaultAsync("300 ms pauses (SIGSTOP) of random nodes", cluster, options.ObservationTime, async () =>
         {
             var started = Stopwatch.GetTimestamp();
-            while (Stopwatch.GetElapsedTime(started) < options.Look)
+            while (Stopwatch.GetElapsedTime(started) < options.ObservationTime)
             {
                 var daemon = cluster.Nodes[random.Next(cluster.Nodes.Count)].Daemon;
                 daemon.Pause();
@@ -155,35 +155,35 @@ internal static class Measurements
         });
     }
 
-    private static async IAsyncEnumerable<Row> SettleAsync(string what, DetectOptions options, Action<VirtualNetwork> fault)
+    private static async IAsyncEnumerable<ResultRow> MeasureStabilizationAsync(string title, DetectOptions options, Action<VirtualNetwork> fault)
     {
-        await using var cluster = await NamespaceCluster.StartAsync(Plan(options) with { Nodes = 3 });
+        await using var cluster = await NamespaceCluster.StartAsync(CreatePlan(options) with { Nodes = 3 });
         await using var views = await ViewWatch.StartAsync(cluster, cluster.Nodes);
-        await using var load = new TwoLoads([cluster.Node(1), cluster.Node(3)]);
+        await using var load = new TwoSenderLoad([cluster.Node(1), cluster.Node(3)]);
 
-        var at = Stopwatch.GetTimestamp();
+        var startedAt = Stopwatch.GetTimestamp();
         fault(cluster.Network);
-        var settled = await views.FirstAsync(at, [cluster.Node(1), cluster.Node(3)], ViewLimit);
+        var settled = await views.MeasureTimeToViewAsync(startedAt, [cluster.Node(1), cluster.Node(3)], ViewTimeout);
         await Task.Delay(SettleLimit - settled is { Ticks: > 0 } rest ? rest : TimeSpan.Zero);
         var before = views.Count;
-        await Task.Delay(options.Look);
+        await Task.Delay(options.ObservationTime);
 
         var after = views.Count - before;
-        yield return Row.OfLook($"{what}: time until stable, view changes after 6 s", $"{options.Look.TotalSeconds:0} s", $"{settled.TotalSeconds:0.00} s, {after}", "<= 6 s, 0", settled <= SettleLimit && after == 0);
+        yield return ResultRow.FromObservation($"{title}: time until stable, view changes after 6 s", $"{options.ObservationTime.TotalSeconds:0} s", $"{settled.TotalSeconds:0.00} s, {after}", "<= 6 s, 0", settled <= SettleLimit && after == 0);
     }
 
-    private static async Task<Row> LookAsync(string what, NamespaceCluster cluster, TimeSpan look, Func<Task> fault)
+    private static async Task<ResultRow> ObserveUnderFaultAsync(string title, NamespaceCluster cluster, TimeSpan duration, Func<Task> fault)
     {
         await using var views = await ViewWatch.StartAsync(cluster, cluster.Nodes);
         var before = views.Count;
-        await using var load = new TwoLoads(cluster.Nodes);
+        await using var load = new TwoSenderLoad(cluster.Nodes);
         await fault();
         await load.StopAsync();
 
         var changes = views.Count - before;
         var lost = load.Sent - load.Delivered;
-        return Row.OfLook($"{what}: view changes, messages without a receipt", $"{look.TotalSeconds:0} s", $"{changes}, {lost} of {load.Sent}", "0, 0", changes == 0 && lost == 0);
+        return ResultRow.FromObservation($"{title}: view changes, messages without a receipt", $"{duration.TotalSeconds:0} s", $"{changes}, {lost} of {load.Sent}", "0, 0", changes == 0 && lost == 0);
     }
 
-    private static ClusterPlan Plan(DetectOptions options) => new() { Nodes = options.Nodes, Links = 2, Timing = options.Timing };
+    private static ClusterPlan CreatePlan(DetectOptions options) => new() { Nodes = options.Nodes, Links = 2, Timing = options.Timing };
 }

@@ -24,14 +24,14 @@ Console.WriteLine();
 Console.WriteLine("| measurement | runs | p50 | p99 | max | target | |");
 Console.WriteLine("| --- | --- | --- | --- | --- | --- | --- |");
 var failed = 0;
-foreach (var name in options.Only)
+foreach (var name in options.SelectedMeasurements)
 {
     try
     {
         await foreach (var row in Measurements.All[name](options))
         {
             Console.WriteLine(row.Text);
-            if (!row.IsMet) failed++;
+            if (!row.IsTargetMet) failed++;
         }
     }
     catch (Exception e)

@@ -17,12 +17,12 @@ internal sealed class ViewWatch : IAsyncDisposable
 
     /// <summary>Waits until every watched node among <paramref name="members"/> has installed a view of exactly those members. Returns the time from <paramref name="since"/> to the last installation.</summary>
     /// <param name="since">A timestamp of the host's monotonic clock, in nanoseconds.</param>
-    public async Task<TimeSpan> FirstAsync(long since, IReadOnlyList<ClusterNode> members, TimeSpan limit)
+    public async Task<TimeSpan> MeasureTimeToViewAsync(long since, IReadOnlyList<ClusterNode> members, TimeSpan timeout)
     {
         var wanted = members.Select(node => (uint)node.Id).Order().ToArray();
         var watched = _recorders.Where(recorder => wanted.Contains((uint)recorder.Node)).ToArray();
         var installed = new long?[watched.Length];
-        await Eventually.HoldsAsync($"a view of {string.Join(',', wanted)}", limit, () =>
+        await Eventually.HoldsAsync($"a view of {string.Join(',', wanted)}", timeout, () =>
         {
             for (var i = 0; i < watched.Length; i++)
                 installed[i] = watched[i].RegularViews.FirstOrDefault(view => view.TNs > since && view.Members.Select(member => member.Node).SequenceEqual(wanted))?.TNs;

@@ -10,9 +10,9 @@ namespace Membership.Bench.Failover;
 /// <param name="Rounds">How many times each case is repeated.</param>
 /// <param name="Parallel">How many cases run in parallel, each in its own test bed.</param>
 /// <param name="Json">Whether to print JSON instead of a table.</param>
-/// <param name="Logs">The directory in which to keep the logs of all machines, or null to discard them.</param>
-/// <param name="Before">A clone that holds an older build to compare this build with, or null to compare the systems with each other.</param>
-internal sealed record FailoverOptions(IReadOnlyList<FailoverSystem> Systems, IReadOnlyList<Failure> Failures, int Rounds, int Parallel, bool Json, string? Logs, string? Before)
+/// <param name="LogDirectory">The directory in which to keep the logs of all machines, or null to discard them.</param>
+/// <param name="BaselineClone">A clone that holds an older build to compare this build with, or null to compare the systems with each other.</param>
+internal sealed record FailoverOptions(IReadOnlyList<FailoverSystem> Systems, IReadOnlyList<Failure> Failures, int Rounds, int Parallel, bool Json, string? LogDirectory, string? BaselineClone)
 {
     private const int RoundsMax = 1000, ParallelMax = 16;
 
@@ -20,7 +20,7 @@ internal sealed record FailoverOptions(IReadOnlyList<FailoverSystem> Systems, IR
         usage: failover [--rounds N] [--systems A,B] [--rows X,Y] [--parallel N] [--json] [--logs DIR]
                failover --before DIR [--rounds N] [--systems membership-lan,membership-fast] [--rows X,Y] [--logs DIR]
           systems: {string.Join(", ", FailoverSystem.All.Select(system => system.Name))}
-            only when named: {string.Join(", ", FailoverSystem.Groups.Select(system => system.Name))}
+            only when named: {string.Join(", ", FailoverSystem.WithResourceGroups.Select(system => system.Name))}
           rows: {string.Join(", ", Failure.All.Select(failure => failure.Name))}
         """;
 
@@ -29,8 +29,8 @@ internal sealed record FailoverOptions(IReadOnlyList<FailoverSystem> Systems, IR
     {
         var isComparison = arguments.Contains("--before");
         var options = isComparison
-            ? new FailoverOptions([FailoverSystem.All[0]], Failure.All, Comparison.RoundsByDefault, 1, Json: false, Logs: null, Before: null)
-            : new FailoverOptions(FailoverSystem.All, Failure.All, 10, 4, Json: false, Logs: null, Before: null);
+            ? new FailoverOptions([FailoverSystem.All[0]], Failure.All, Comparison.DefaultRounds, 1, Json: false, LogDirectory: null, BaselineClone: null)
+            : new FailoverOptions(FailoverSystem.All, Failure.All, 10, 4, Json: false, LogDirectory: null, BaselineClone: null);
         for (var i = 0; i < arguments.Length; i++)
         {
             if (arguments[i] == "--json")
@@ -46,10 +46,10 @@ internal sealed record FailoverOptions(IReadOnlyList<FailoverSystem> Systems, IR
             {
                 case "--rounds" when number is > 0 and <= RoundsMax: options = options with { Rounds = number }; break;
                 case "--parallel" when number is > 0 and <= ParallelMax: options = options with { Parallel = number }; break;
-                case "--systems" when Choose(value, [.. FailoverSystem.All, .. FailoverSystem.Groups], system => system.Name) is { } systems: options = options with { Systems = systems }; break;
-                case "--rows" when Choose(value, Failure.All, failure => failure.Name) is { } failures: options = options with { Failures = failures }; break;
-                case "--before" when value.Length > 0: options = options with { Before = value }; break;
-                case "--logs" when value.Length > 0: options = options with { Logs = Path.GetFullPath(value) }; break;
+                case "--systems" when SelectByName(value, [.. FailoverSystem.All, .. FailoverSystem.WithResourceGroups], system => system.Name) is { } systems: options = options with { Systems = systems }; break;
+                case "--rows" when SelectByName(value, Failure.All, failure => failure.Name) is { } failures: options = options with { Failures = failures }; break;
+                case "--before" when value.Length > 0: options = options with { BaselineClone = value }; break;
+                case "--logs" when value.Length > 0: options = options with { LogDirectory = Path.GetFullPath(value) }; break;
                 default: return null;
             }
         }
@@ -58,7 +58,7 @@ internal sealed record FailoverOptions(IReadOnlyList<FailoverSystem> Systems, IR
     }
 
     /// <summary>Returns the items named in a comma-separated list, in table order, or null if a name is unknown.</summary>
-    private static IReadOnlyList<T>? Choose<T>(string names, IReadOnlyList<T> all, Func<T, string> nameOf)
+    private static IReadOnlyList<T>? SelectByName<T>(string names, IReadOnlyList<T> all, Func<T, string> nameOf)
     {
         var wanted = names.Split(',');
         return wanted.All(name => all.Any(one => nameOf(one) == name)) ? [.. all.Where(one => wanted.Contains(nameOf(one)))] : null;

@@ -12,7 +12,7 @@ internal sealed class Machine : IDisposable
     /// <summary>
     /// The init script. System directories that some programs have hard-coded are replaced with per-machine copies, which survive a power loss like a disk. /run and shared memory are empty at each boot.
     /// </summary>
-    private const string SwitchOn = """
+    private const string InitScript = """
         mount --make-rprivate /
         hostname "$1"
         for folder in /etc/ha.d /etc/corosync /var/lib/heartbeat /var/lib/corosync /var/lib/pacemaker /var/log; do
@@ -34,13 +34,13 @@ internal sealed class Machine : IDisposable
     private const string PowerFile = "/power.1";
 
     private readonly TestBed _bed;
-    private Process? _power;
+    private Process? _launcher;
 
     public Machine(TestBed bed, int host)
     {
         (_bed, Host) = (bed, host);
         Folder = Directory.CreateDirectory(Path.Combine(bed.Folder, Name)).FullName;
-        Card = NetworkCard.Number(new NetworkCard(bed.Network.Namespace(host), "l0").Address);
+        MacAddress = NamespaceInterface.ReadMacAddress(new NamespaceInterface(bed.Network.Namespace(host), "l0").Address);
     }
 
     /// <summary>The machine's host number in the virtual network, starting at 1.</summary>
@@ -52,10 +52,10 @@ internal sealed class Machine : IDisposable
     public string Folder { get; }
 
     /// <summary>The MAC address of the machine's network interface.</summary>
-    public ulong Card { get; }
+    public ulong MacAddress { get; }
 
     /// <summary>The <see cref="Stopwatch"/> timestamp of the last power-on.</summary>
-    public long OnSince { get; private set; }
+    public long PoweredOnAt { get; private set; }
 
     /// <summary>Writes a file to the machine's disk.</summary>
     public void Write(string path, string text, UnixFileMode mode = UnixFileMode.UserRead | UnixFileMode.UserWrite)
@@ -66,10 +66,10 @@ internal sealed class Machine : IDisposable
         File.SetUnixFileMode(full, mode);
     }
 
-    /// <summary>Powers the machine on and runs <paramref name="boot"/>, a shell script that starts the services in the background.</summary>
-    public void On(string boot)
+    /// <summary>Powers the machine on and runs <paramref name="bootScript"/>, a shell script that starts the services in the background.</summary>
+    public void PowerOn(string bootScript)
     {
-        Write("/boot", boot + "\n");
+        Write("/boot", bootScript + "\n");
         _bed.Network.SetCables(Host, plugged: true);
         var start = new ProcessStartInfo("sh") { RedirectStandardInput = true };
         // Drop CAP_SYS_BOOT and CAP_SYS_TIME. Some of these programs reboot a machine that they consider broken, or set its clock, and that would hit the real host.
@@ -78,16 +78,16 @@ internal sealed class Machine : IDisposable
             "-c", $"exec \"$@\" > '{Folder}/console' 2>&1", "sh",
             "setpriv", "--bounding-set=-sys_boot,-sys_time", "ip", "netns", "exec", _bed.Network.Namespace(Host),
             "unshare", "--mount", "--pid", "--fork", "--kill-child", "--uts", "--ipc", "--mount-proc",
-            "sh", "-c", SwitchOn, "sh", Name, Folder, VirtualNetwork.Address(Host).ToString(),
+            "sh", "-c", InitScript, "sh", Name, Folder, VirtualNetwork.Address(Host).ToString(),
         ];
         foreach (var argument in arguments) start.ArgumentList.Add(argument);
         Write(PowerFile, "on\n");
-        _power = Process.Start(start) ?? throw new CommandFailedException("cannot start sh");
-        OnSince = Stopwatch.GetTimestamp();
+        _launcher = Process.Start(start) ?? throw new CommandFailedException("cannot start sh");
+        PoweredOnAt = Stopwatch.GetTimestamp();
     }
 
     /// <summary>Emulates a power loss: disconnects the network, then kills all processes. In the opposite order, peers would see the killed processes close their connections.</summary>
-    public void Off()
+    public void PowerOff()
     {
         _bed.Network.SetCables(Host, plugged: false);
         Dispose();
@@ -98,39 +98,39 @@ internal sealed class Machine : IDisposable
     }
 
     /// <summary>Runs a shell command on the machine and returns its output, regardless of the exit code.</summary>
-    public string Run(string line) => First is { } first
-        ? Command.Execute("nsenter", "--target", $"{first}", "--mount", "--pid", "--uts", "--ipc", "--net", "sh", "-c", line).Output
+    public string Run(string line) => InitProcessId is { } initId
+        ? Command.Execute("nsenter", "--target", $"{initId}", "--mount", "--pid", "--uts", "--ipc", "--net", "sh", "-c", line).Output
         : "";
 
     /// <summary>Returns the ids of the machine's processes, except those that emulate the machine itself. If a name is given, returns only processes with that name.</summary>
-    public IReadOnlyList<int> Processes(string? name = null)
+    public IReadOnlyList<int> ListProcesses(string? name = null)
     {
-        string[] own = ["sleep", "unshare"];
-        var first = First;
+        string[] infrastructure = ["sleep", "unshare"];
+        var initId = InitProcessId;
         return [.. Command.Run("ip", "netns", "pids", _bed.Network.Namespace(Host)).Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Select(id => int.Parse(id, CultureInfo.InvariantCulture))
-            .Where(id => id != first && NameOf(id) is { } found && (name is null ? !own.Contains(found) : found == name))];
+            .Where(id => id != initId && GetProcessName(id) is { } found && (name is null ? !infrastructure.Contains(found) : found == name))];
     }
 
     /// <summary>Kills all processes of the machine.</summary>
     public void Dispose()
     {
-        if (_power is null) return;
-        if (First is { } first) Native.Signal(first, Native.SignalKill);
-        else Native.Signal(_power.Id, Native.SignalKill);
-        _power.WaitForExit();
-        _power.Dispose();
-        _power = null;
+        if (_launcher is null) return;
+        if (InitProcessId is { } initId) Native.Signal(initId, Native.SignalKill);
+        else Native.Signal(_launcher.Id, Native.SignalKill);
+        _launcher.WaitForExit();
+        _launcher.Dispose();
+        _launcher = null;
     }
 
     /// <summary>The id of the machine's init process, in the PID namespace of the real host.</summary>
-    private int? First => _power is not null && Read($"/proc/{_power.Id}/task/{_power.Id}/children") is { Length: > 0 } child
+    private int? InitProcessId => _launcher is not null && TryReadFile($"/proc/{_launcher.Id}/task/{_launcher.Id}/children") is { Length: > 0 } child
         ? int.Parse(child.Split(' ')[0], CultureInfo.InvariantCulture)
         : null;
 
-    private static string? NameOf(int process) => Read($"/proc/{process}/comm")?.TrimEnd();
+    private static string? GetProcessName(int process) => TryReadFile($"/proc/{process}/comm")?.TrimEnd();
 
-    private static string? Read(string path)
+    private static string? TryReadFile(string path)
     {
         try
         {

@@ -26,7 +26,7 @@ if (Requirements.Missing("unshare", "nsenter", "setpriv") is { } missing)
     return Missing;
 }
 
-var packages = options.Systems.SelectMany(system => system.Needs).Where(need => !File.Exists(need.File)).Select(need => need.Package).Distinct().ToArray();
+var packages = options.Systems.SelectMany(system => system.RequiredFiles).Where(need => !File.Exists(need.File)).Select(need => need.Package).Distinct().ToArray();
 if (packages.Length > 0)
 {
     Console.Error.WriteLine($"failover: packages are missing. Run: apt-get install --no-install-recommends {string.Join(' ', packages)} (or select other systems with --systems)");
@@ -42,49 +42,49 @@ ThreadPool.SetMinThreads(8 * options.Parallel, 8 * options.Parallel);
 _ = DaemonProgram.Daemon;   // Builds the daemon before any measurement starts.
 Environment.SetEnvironmentVariable("DOTNET_ROOT", DaemonProgram.DotnetRoot);
 
-if (options.Before is not null)
+if (options.BaselineClone is not null)
 {
     try
     {
-        return await new TwoBuilds(options, BuiltCopy.Of(options.Before), interrupted.Token).RunAsync();
+        return await new BuildComparison(options, BuildExecutables.FromClone(options.BaselineClone), interrupted.Token).RunAsync();
     }
-    catch (IncompleteCopyException incomplete)
+    catch (IncompleteBuildException incomplete)
     {
         Console.Error.WriteLine($"--before: {incomplete.Message}");
         return Usage;
     }
     catch (OperationCanceledException)
     {
-        return Stopped();
+        return ReportInterruption();
     }
 }
 
 var started = Stopwatch.GetTimestamp();
-Case[] cases = [.. options.Systems.SelectMany(system => options.Failures.Where(failure => system.For(failure.Setup) is not null).Select(failure => new Case(system, system.For(failure.Setup)!, failure)))];   // The Where clause excludes null.
+BenchmarkCase[] cases = [.. options.Systems.SelectMany(system => options.Failures.Where(failure => system.ForSetup(failure.Setup) is not null).Select(failure => new BenchmarkCase(system, system.ForSetup(failure.Setup)!, failure)))];   // The Where clause excludes null.
 try
 {
     // Starting membershipd keeps a CPU busy for a second, while the other systems are mostly idle. So the Membership cases run one at a time, in parallel with the others.
-    var ours = MeasureAsync(cases.Where(one => one.System is MembershipSystem), sideBySide: 1);
-    if (options.Parallel == 1) await ours;
-    await Task.WhenAll(ours, MeasureAsync(cases.Where(one => one.System is not MembershipSystem), Math.Max(1, options.Parallel - 1)));
+    var membershipCases = MeasureAsync(cases.Where(one => one.System is MembershipSystem), parallelism: 1);
+    if (options.Parallel == 1) await membershipCases;
+    await Task.WhenAll(membershipCases, MeasureAsync(cases.Where(one => one.System is not MembershipSystem), Math.Max(1, options.Parallel - 1)));
 }
 catch (OperationCanceledException)
 {
-    return Stopped();
+    return ReportInterruption();
 }
 
 var report = new Report(options, cases, Stopwatch.GetElapsedTime(started));
-if (options.Json) Console.WriteLine(report.Json());
+if (options.Json) Console.WriteLine(report.FormatJson());
 else
-    foreach (var line in report.Table()) Console.WriteLine(line);
+    foreach (var line in report.FormatTable()) Console.WriteLine(line);
 return cases.Any(one => one.Outcomes.Count < options.Rounds) ? 1 : 0;
 
-Task MeasureAsync(IEnumerable<Case> some, int sideBySide) =>
+Task MeasureAsync(IEnumerable<BenchmarkCase> selected, int parallelism) =>
     // The last cases in the table take longest. Start them first, so that they do not run alone at the end.
-    Parallel.ForEachAsync(some.Reverse(), new ParallelOptions { MaxDegreeOfParallelism = sideBySide, CancellationToken = interrupted.Token },
+    Parallel.ForEachAsync(selected.Reverse(), new ParallelOptions { MaxDegreeOfParallelism = parallelism, CancellationToken = interrupted.Token },
         async (one, cancellationToken) => await one.MeasureAsync(options, cancellationToken));
 
-static int Stopped()
+static int ReportInterruption()
 {
     Console.Error.WriteLine("failover: interrupted; all emulated machines have been removed");
     return Interrupted;

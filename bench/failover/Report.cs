@@ -4,74 +4,74 @@ using System.Text.Json;
 namespace Membership.Bench.Failover;
 
 /// <summary>Formats the measured cases as a Markdown table or as JSON.</summary>
-internal sealed class Report(FailoverOptions options, IReadOnlyList<Case> cases, TimeSpan took)
+internal sealed class Report(FailoverOptions options, IReadOnlyList<BenchmarkCase> cases, TimeSpan totalDuration)
 {
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
 
-    private static string Machine { get; } =
+    private static string HostDescription { get; } =
         $"{Environment.ProcessorCount} cores ({File.ReadLines("/proc/cpuinfo").FirstOrDefault(line => line.StartsWith("model name", StringComparison.Ordinal))?.Split(": ")[^1] ?? "unknown"}), Linux {Environment.OSVersion.Version}";
 
     /// <summary>Returns the lines of the Markdown table. Each failure has one row for its times and one for the split-brain time.</summary>
-    public IEnumerable<string> Table()
+    public IEnumerable<string> FormatTable()
     {
-        yield return $"Times in seconds: median (min-max) of {options.Rounds} rounds. {Machine}; {options.Parallel} cases in parallel; total duration {Minutes(took)}.";
+        yield return $"Times in seconds: median (min-max) of {options.Rounds} rounds. {HostDescription}; {options.Parallel} cases in parallel; total duration {FormatMinutes(totalDuration)}.";
         yield return "";
-        yield return Line(["", .. options.Systems.Select(system => system.Name), "duration"]);
-        yield return Line([.. Enumerable.Repeat("---", options.Systems.Count + 2)]);
+        yield return FormatRow(["", .. options.Systems.Select(system => system.Name), "duration"]);
+        yield return FormatRow([.. Enumerable.Repeat("---", options.Systems.Count + 2)]);
         foreach (var failure in options.Failures)
         {
-            var row = options.Systems.Select(system => cases.SingleOrDefault(one => one.System == system && one.Failure == failure)).ToArray();
-            yield return Line([$"{failure.Title}: {failure.Measured}", .. row.Select(one => Times(one, outcome => outcome.Time)), Minutes(row.Aggregate(TimeSpan.Zero, (sum, one) => sum + (one?.Took ?? TimeSpan.Zero)))]);
-            if (failure.CountsPings) yield return Line(["pings lost (one sent every 10 ms)", .. row.Select(Pings), ""]);
-            yield return Line(["split-brain time", .. row.Select(one => (one?.Outcomes.Any(outcome => outcome.EndsWithTwoOwners) == true ? "> " : "") + Times(one, outcome => outcome.TwoOwners)), ""]);
+            var row = options.Systems.Select(system => cases.SingleOrDefault(benchmarkCase => benchmarkCase.System == system && benchmarkCase.Failure == failure)).ToArray();
+            yield return FormatRow([$"{failure.Title}: {failure.MetricName}", .. row.Select(benchmarkCase => FormatTimes(benchmarkCase, outcome => outcome.Time)), FormatMinutes(row.Aggregate(TimeSpan.Zero, (sum, benchmarkCase) => sum + (benchmarkCase?.Duration ?? TimeSpan.Zero)))]);
+            if (failure.CountsPings) yield return FormatRow(["pings lost (one sent every 10 ms)", .. row.Select(FormatLostPings), ""]);
+            yield return FormatRow(["split-brain time", .. row.Select(benchmarkCase => (benchmarkCase?.Outcomes.Any(outcome => outcome.EndsInSplitBrain) == true ? "> " : "") + FormatTimes(benchmarkCase, outcome => outcome.SplitBrainTime)), ""]);
         }
 
         yield return "";
         foreach (var system in options.Systems) yield return $"- {system.Name}: {system.Title}";
-        if (cases.Any(one => one.Outcomes.Any(outcome => outcome.EndsWithTwoOwners)))
-            yield return $"- `>`: two nodes were still responding when the observation ended, {Round.FaultLength.TotalSeconds:0} s after the failure. The split brain lasted until the failed node was repaired.";
-        foreach (var one in cases.Where(one => one.Problems.Count > 0))
-            yield return $"- {one.System.Name}, {one.Failure.Title}: {one.Outcomes.Count} of {options.Rounds} rounds measured; {string.Join("; ", one.Problems)}";
+        if (cases.Any(benchmarkCase => benchmarkCase.Outcomes.Any(outcome => outcome.EndsInSplitBrain)))
+            yield return $"- `>`: two nodes were still responding when the observation ended, {RoundRunner.FaultDuration.TotalSeconds:0} s after the failure. The split brain lasted until the failed node was repaired.";
+        foreach (var benchmarkCase in cases.Where(benchmarkCase => benchmarkCase.Problems.Count > 0))
+            yield return $"- {benchmarkCase.System.Name}, {benchmarkCase.Failure.Title}: {benchmarkCase.Outcomes.Count} of {options.Rounds} rounds measured; {string.Join("; ", benchmarkCase.Problems)}";
     }
 
     /// <summary>Returns the results of every round of every case as JSON, with times in seconds.</summary>
-    public string Json() => JsonSerializer.Serialize(new
+    public string FormatJson() => JsonSerializer.Serialize(new
     {
-        machine = Machine,
+        machine = HostDescription,
         rounds = options.Rounds,
         parallel = options.Parallel,
-        took_s = took.TotalSeconds,
-        cases = cases.Select(one => new
+        took_s = totalDuration.TotalSeconds,
+        cases = cases.Select(benchmarkCase => new
         {
-            system = one.System.Name,
-            settings = one.System.Title,
-            row = one.Failure.Name,
-            measured = one.Failure.Measured,
-            took_s = one.Took.TotalSeconds,
-            time_s = one.Outcomes.Select(outcome => outcome.Time.TotalSeconds),
-            two_owners_s = one.Outcomes.Select(outcome => outcome.TwoOwners.TotalSeconds),
-            ends_with_two_owners = one.Outcomes.Select(outcome => outcome.EndsWithTwoOwners),
-            pings_lost = one.Outcomes.Select(outcome => outcome.Lost),
-            problems = one.Problems,
+            system = benchmarkCase.System.Name,
+            settings = benchmarkCase.System.Title,
+            row = benchmarkCase.Failure.Name,
+            measured = benchmarkCase.Failure.MetricName,
+            took_s = benchmarkCase.Duration.TotalSeconds,
+            time_s = benchmarkCase.Outcomes.Select(outcome => outcome.Time.TotalSeconds),
+            two_owners_s = benchmarkCase.Outcomes.Select(outcome => outcome.SplitBrainTime.TotalSeconds),
+            ends_with_two_owners = benchmarkCase.Outcomes.Select(outcome => outcome.EndsInSplitBrain),
+            pings_lost = benchmarkCase.Outcomes.Select(outcome => outcome.LostPings),
+            problems = benchmarkCase.Problems,
         }),
     }, Indented);
 
-    private static string Line(string[] cells) => $"| {string.Join(" | ", cells)} |";
+    private static string FormatRow(string[] cells) => $"| {string.Join(" | ", cells)} |";
 
-    private static string Times(Case? one, Func<Outcome, TimeSpan> time) => Spread(one, outcome => time(outcome).TotalSeconds, "0.00");
+    private static string FormatTimes(BenchmarkCase? benchmarkCase, Func<RoundResult, TimeSpan> time) => FormatMedianAndRange(benchmarkCase, outcome => time(outcome).TotalSeconds, "0.00");
 
-    private static string Pings(Case? one) => Spread(one, outcome => outcome.Lost, "0");
+    private static string FormatLostPings(BenchmarkCase? benchmarkCase) => FormatMedianAndRange(benchmarkCase, outcome => outcome.LostPings, "0");
 
-    /// <param name="one">The case, or null if the system is not measured for this failure.</param>
-    private static string Spread(Case? one, Func<Outcome, double> value, string format)
+    /// <param name="benchmarkCase">The case, or null if the system is not measured for this failure.</param>
+    private static string FormatMedianAndRange(BenchmarkCase? benchmarkCase, Func<RoundResult, double> value, string format)
     {
-        if (one is null or { Outcomes.Count: 0 }) return "-";
-        var sorted = one.Outcomes.Select(value).Order().ToArray();
+        if (benchmarkCase is null or { Outcomes.Count: 0 }) return "-";
+        var sorted = benchmarkCase.Outcomes.Select(value).Order().ToArray();
         var median = (sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2;
         return sorted[^1] == 0 ? "0" : string.Create(CultureInfo.InvariantCulture, $"{Text(median)} ({Text(sorted[0])}-{Text(sorted[^1])})");
 
         string Text(double number) => number.ToString(format, CultureInfo.InvariantCulture);
     }
 
-    private static string Minutes(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{time.TotalMinutes:0.0} min");
+    private static string FormatMinutes(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{time.TotalMinutes:0.0} min");
 }

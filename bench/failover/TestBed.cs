@@ -8,13 +8,13 @@ namespace Membership.Bench.Failover;
 /// <summary>Emulated machines on one virtual switch, plus a client that pings the virtual IPs and a host that probes them by ARP.</summary>
 internal sealed class TestBed : IDisposable
 {
-    private const int Client = 201, Asker = 202, FirstAddress = 100;
+    private const int ClientHost = 201, ArpProberHost = 202, FirstAddress = 100;
 
-    private static readonly TimeSpan PingEvery = TimeSpan.FromMilliseconds(10), PingOneOfManyEvery = TimeSpan.FromMilliseconds(1);
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan PingInterval = TimeSpan.FromMilliseconds(10), ManyAddressesPingInterval = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>The polling interval for conditions that start a process to check. Faster polling would slow down the measurements that run in parallel.</summary>
-    public static readonly TimeSpan SlowPace = TimeSpan.FromMilliseconds(500);
+    public static readonly TimeSpan SlowPollInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Creates the test bed with all machines powered off.</summary>
     /// <param name="addresses">The number of virtual IPs that the machines share.</param>
@@ -22,11 +22,11 @@ internal sealed class TestBed : IDisposable
     {
         Addresses = [.. Enumerable.Range(FirstAddress, addresses).Select(static last => $"10.98.0.{last}")];
         Folder = Directory.CreateTempSubdirectory("membership-failover.").FullName;
-        Network = new VirtualNetwork(machines, links: 1, strangers: 2);
+        Network = new VirtualNetwork(machines, links: 1, externalHosts: 2);
         try
         {
             Machines = [.. Enumerable.Range(1, machines).Select(host => new Machine(this, host))];
-            Watch = new AddressWatch(Network, Client, Asker, [.. Addresses.Select(IPAddress.Parse)], addresses == 1 ? PingEvery : PingOneOfManyEvery);
+            Watch = new VirtualIpMonitor(Network, ClientHost, ArpProberHost, [.. Addresses.Select(IPAddress.Parse)], addresses == 1 ? PingInterval : ManyAddressesPingInterval);
         }
         catch
         {
@@ -45,38 +45,38 @@ internal sealed class TestBed : IDisposable
 
     public IReadOnlyList<Machine> Machines { get; }
 
-    public AddressWatch Watch { get; }
+    public VirtualIpMonitor Watch { get; }
 
     /// <summary>Returns the machine that was the only responder for all virtual IPs during the most recent period, or null if there is none.</summary>
-    public Machine? Owner(TimeSpan last) => Watch.Since(Stopwatch.GetTimestamp() - Clock.Ticks(last)).OnlyOwner() is { } card ? Machines.FirstOrDefault(machine => machine.Card == card) : null;
+    public Machine? FindSoleOwner(TimeSpan period) => Watch.GetResultsSince(Stopwatch.GetTimestamp() - Clock.ToStopwatchTicks(period)).FindSoleOwner() is { } mac ? Machines.FirstOrDefault(machine => machine.MacAddress == mac) : null;
 
     /// <summary>Partitions a machine from the other machines. The client and the ARP prober can still reach all of them.</summary>
     /// <remarks>The switch drops the packets, because some systems read raw frames from the interface and so bypass their own machine's packet filter.</remarks>
-    public void CutOff(Machine machine)
+    public void Isolate(Machine machine)
     {
         var others = string.Join(", ", Machines.Where(other => other != machine).Select(other => $"\"v{other.Host}l0\""));
-        Filter("add table bridge faults; add chain bridge faults cut { type filter hook forward priority 0; }; "
+        RunNftOnSwitch("add table bridge faults; add chain bridge faults cut { type filter hook forward priority 0; }; "
             + $"add rule bridge faults cut iifname \"v{machine.Host}l0\" oifname {{ {others} }} drop; "
             + $"add rule bridge faults cut iifname {{ {others} }} oifname \"v{machine.Host}l0\" drop");
     }
 
-    /// <summary>Ends the partition that <see cref="CutOff"/> created.</summary>
-    public void Heal() => Filter("add table bridge faults; delete table bridge faults");
+    /// <summary>Ends the partition that <see cref="Isolate"/> created.</summary>
+    public void Heal() => RunNftOnSwitch("add table bridge faults; delete table bridge faults");
 
     /// <summary>Polls until a condition holds.</summary>
     /// <exception cref="TimeoutException">The condition did not hold within the time limit.</exception>
-    public static async Task UntilAsync(string what, TimeSpan limit, Func<bool> condition, CancellationToken cancellationToken, TimeSpan? pace = null)
+    public static async Task WaitUntilAsync(string description, TimeSpan timeout, Func<bool> condition, CancellationToken cancellationToken, TimeSpan? pollInterval = null)
     {
         var started = Stopwatch.GetTimestamp();
         while (!condition())
         {
-            if (Stopwatch.GetElapsedTime(started) > limit) throw new TimeoutException($"timed out after {limit.TotalSeconds:0} s waiting for {what}");
-            await Task.Delay(pace ?? Pace, cancellationToken);
+            if (Stopwatch.GetElapsedTime(started) > timeout) throw new TimeoutException($"timed out after {timeout.TotalSeconds:0} s waiting for {description}");
+            await Task.Delay(pollInterval ?? PollInterval, cancellationToken);
         }
     }
 
     /// <summary>Copies the console output and logs of all machines to a directory.</summary>
-    public void KeepLogs(string folder)
+    public void CopyLogs(string folder)
     {
         foreach (var machine in Machines)
         {
@@ -94,5 +94,5 @@ internal sealed class TestBed : IDisposable
         Directory.Delete(Folder, recursive: true);
     }
 
-    private void Filter(string commands) => Command.Run("ip", "netns", "exec", Network.BridgeNamespace, "nft", commands);
+    private void RunNftOnSwitch(string commands) => Command.Run("ip", "netns", "exec", Network.BridgeNamespace, "nft", commands);
 }

@@ -20,47 +20,47 @@ internal sealed record ChurnOptions(int Groups, int Clients, TimeSpan Time, int 
 /// <param name="Joins">The number of completed joins.</param>
 /// <param name="Leaves">The number of completed leaves.</param>
 /// <param name="Messages">The number of messages that were sent and ordered.</param>
-/// <param name="Took">The duration of the run.</param>
+/// <param name="Duration">The duration of the run.</param>
 /// <param name="Ledger">The events that the group members received.</param>
-/// <param name="Disturbance">The reason why the run is inconclusive (a view change or a disconnected client), or null if the run is valid.</param>
-internal sealed record ChurnResult(long Joins, long Leaves, long Messages, TimeSpan Took, OrderLedger Ledger, string? Disturbance);
+/// <param name="InconclusiveReason">The reason why the run is inconclusive (a view change or a disconnected client), or null if the run is valid.</param>
+internal sealed record ChurnResult(long Joins, long Leaves, long Messages, TimeSpan Duration, OrderChecker Ledger, string? InconclusiveReason);
 
 /// <summary>A workload in which clients join and leave groups at random and occasionally send. One observer per node is a member of all groups for the whole run.</summary>
 /// <remarks>The observers keep each group alive, so that all nodes number its membership changes identically. They receive every event, and so are the reference for the other clients.</remarks>
-/// <param name="open">Creates a client for a node. Nodes are numbered from 1.</param>
+/// <param name="createClient">Creates a client for a node. Nodes are numbered from 1.</param>
 /// <param name="nodes">The number of nodes.</param>
 /// <param name="options">The size of the workload.</param>
-internal sealed class GroupChurn(Func<int, MembershipClient> open, int nodes, ChurnOptions options)
+internal sealed class GroupChurn(Func<int, MembershipClient> createClient, int nodes, ChurnOptions options)
 {
-    private const int JoinsAtATime = 32;
+    private const int ConcurrentJoinsMax = 32;
     private const int SendsOneIn = 4;
-    private static readonly TimeSpan QuietWithin = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan ComparePace = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan ConvergenceTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ComparePollInterval = TimeSpan.FromMilliseconds(10);
 
-    private readonly OrderLedger _ledger = new();
+    private readonly OrderChecker _ledger = new();
     private long _joins;
     private long _leaves;
     private long _messages;
     private string? _view;
-    private string? _disturbance;
+    private string? _inconclusiveReason;
 
     /// <summary>Creates the workload for a cluster. The clients have long timeouts and do not reconnect, so a lost daemon connection ends the run.</summary>
-    public static GroupChurn On(LoopbackCluster cluster, int nodes, ChurnOptions options) => new(
+    public static GroupChurn ForCluster(LoopbackCluster cluster, int nodes, ChurnOptions options) => new(
         node => MembershipClient.Create(new MembershipClientOptions { Endpoint = cluster.Socket(node), ConnectFor = TimeSpan.FromSeconds(30), CallTimeout = TimeSpan.FromSeconds(30), ReconnectFor = TimeSpan.Zero }), nodes, options);
 
-    /// <summary>Runs the workload once. A view change or a daemon failure does not throw, but is reported in <see cref="ChurnResult.Disturbance"/>.</summary>
+    /// <summary>Runs the workload once. A view change or a daemon failure does not throw, but is reported in <see cref="ChurnResult.InconclusiveReason"/>.</summary>
     public async Task<ChurnResult> RunAsync()
     {
-        var observers = Enumerable.Range(1, nodes).Select(node => new Observer(open(node))).ToArray();
+        var observers = Enumerable.Range(1, nodes).Select(node => new Observer(createClient(node))).ToArray();
         try
         {
             await Task.WhenAll(observers.Select(ObserveAsync));
             var from = Stopwatch.GetTimestamp();
             using (var stop = new CancellationTokenSource(options.Time))
-                await Task.WhenAll(Enumerable.Range(0, options.Clients).Select(number => Task.Run(() => ComeAndGoAsync(number, stop.Token))));
+                await Task.WhenAll(Enumerable.Range(0, options.Clients).Select(number => Task.Run(() => JoinAndLeaveAsync(number, stop.Token))));
             var took = Stopwatch.GetElapsedTime(from);
-            if (_disturbance is null) await CompareObserversAsync(observers);
-            return new ChurnResult(_joins, _leaves, _messages, took, _ledger, _disturbance);
+            if (_inconclusiveReason is null) await CompareObserversAsync(observers);
+            return new ChurnResult(_joins, _leaves, _messages, took, _ledger, _inconclusiveReason);
         }
         finally
         {
@@ -68,80 +68,80 @@ internal sealed class GroupChurn(Func<int, MembershipClient> open, int nodes, Ch
         }
     }
 
-    private static string Name(int group) => string.Create(CultureInfo.InvariantCulture, $"churn-{group:d4}");
+    private static string FormatGroupName(int group) => string.Create(CultureInfo.InvariantCulture, $"churn-{group:d4}");
 
     private async Task ObserveAsync(Observer observer)
     {
         try
         {
-            await Parallel.ForAsync(0, options.Groups, new ParallelOptions { MaxDegreeOfParallelism = JoinsAtATime }, async (group, _) =>
-                observer.Add(Name(group), await EnterAsync(observer.Client, Name(group))));
+            await Parallel.ForAsync(0, options.Groups, new ParallelOptions { MaxDegreeOfParallelism = ConcurrentJoinsMax }, async (group, _) =>
+                observer.Add(FormatGroupName(group), await JoinAndReadAsync(observer.Client, FormatGroupName(group))));
         }
         catch (MembershipException failed)
         {
-            Disturbed($"an observer could not join: {failed.Message}");
+            MarkInconclusive($"an observer could not join: {failed.Message}");
         }
     }
 
-    private async Task<Inside> EnterAsync(MembershipClient client, string name)
+    private async Task<JoinedGroup> JoinAndReadAsync(MembershipClient client, string name)
     {
         var group = await client.JoinAsync(name);
-        var witness = new OrderWitness(_ledger, name);
-        return new Inside(group, witness, Task.Run(() => ReadAsync(group, witness)));
+        var recorder = new MemberEventRecorder(_ledger, name);
+        return new JoinedGroup(group, recorder, Task.Run(() => ReadAsync(group, recorder)));
     }
 
-    private async Task ReadAsync(ProcessGroup group, OrderWitness witness)
+    private async Task ReadAsync(ProcessGroup group, MemberEventRecorder recorder)
     {
         try
         {
             await foreach (var update in group.ReadAllAsync())
             {
-                if (!witness.See(update)) Disturbed($"{group.Name}: {(update as GroupUpdate.Interrupted)?.Cause.Message}");
-                else if (Interlocked.CompareExchange(ref _view, witness.View, null) is { } view && view != witness.View) Disturbed($"the view changed from {view} to {witness.View}");
-                if (_disturbance is not null) return;
+                if (!recorder.Record(update)) MarkInconclusive($"{group.Name}: {(update as GroupUpdate.Interrupted)?.Cause.Message}");
+                else if (Interlocked.CompareExchange(ref _view, recorder.View, null) is { } view && view != recorder.View) MarkInconclusive($"the view changed from {view} to {recorder.View}");
+                if (_inconclusiveReason is not null) return;
             }
         }
         catch (MembershipException ended)
         {
-            Disturbed($"{group.Name}: {ended.Message}");
+            MarkInconclusive($"{group.Name}: {ended.Message}");
         }
     }
 
-    private void Disturbed(string why) => Interlocked.CompareExchange(ref _disturbance, why, null);
+    private void MarkInconclusive(string reason) => Interlocked.CompareExchange(ref _inconclusiveReason, reason, null);
 
-    private async Task ComeAndGoAsync(int number, CancellationToken stop)
+    private async Task JoinAndLeaveAsync(int number, CancellationToken stop)
     {
-        var inside = new List<Inside>();
+        var joined = new List<JoinedGroup>();
         try
         {
-            await using var client = open((number % nodes) + 1);
-            await ComeAndGoAsync(client, inside, new Random((options.Seed * 100_003) + number), stop);
+            await using var client = createClient((number % nodes) + 1);
+            await JoinAndLeaveAsync(client, joined, new Random((options.Seed * 100_003) + number), stop);
         }
         catch (MembershipException failed)
         {
-            Disturbed($"client {number}: {failed.Message}");
+            MarkInconclusive($"client {number}: {failed.Message}");
         }
-        await Task.WhenAll(inside.Select(static left => left.Reading));   // The client is closed, so the readers finish.
+        await Task.WhenAll(joined.Select(static left => left.Reading));   // The client is closed, so the readers finish.
     }
 
-    private async Task ComeAndGoAsync(MembershipClient client, List<Inside> inside, Random random, CancellationToken stop)
+    private async Task JoinAndLeaveAsync(MembershipClient client, List<JoinedGroup> joined, Random random, CancellationToken stop)
     {
-        while (!stop.IsCancellationRequested && _disturbance is null)
+        while (!stop.IsCancellationRequested && _inconclusiveReason is null)
         {
-            if (inside.Count == options.GroupsPerClient || (inside.Count > 0 && random.Next(2) == 0))
+            if (joined.Count == options.GroupsPerClient || (joined.Count > 0 && random.Next(2) == 0))
             {
-                var place = random.Next(inside.Count);
-                await LeaveAsync(inside[place]);
-                inside.RemoveAt(place);
+                var index = random.Next(joined.Count);
+                await LeaveAsync(joined[index]);
+                joined.RemoveAt(index);
             }
-            else if (Name(random.Next(options.Groups)) is var name && inside.TrueForAll(other => other.Group.Name != name))
+            else if (FormatGroupName(random.Next(options.Groups)) is var name && joined.TrueForAll(other => other.Group.Name != name))
             {
-                inside.Add(await EnterAsync(client, name));
+                joined.Add(await JoinAndReadAsync(client, name));
                 Interlocked.Increment(ref _joins);
-                if (random.Next(SendsOneIn) == 0) await SendAsync(inside[^1].Group, random);
+                if (random.Next(SendsOneIn) == 0) await SendAsync(joined[^1].Group, random);
             }
         }
-        foreach (var left in inside) await LeaveAsync(left);
+        foreach (var left in joined) await LeaveAsync(left);
     }
 
     private async Task SendAsync(ProcessGroup group, Random random)
@@ -152,53 +152,53 @@ internal sealed class GroupChurn(Func<int, MembershipClient> open, int nodes, Ch
         Interlocked.Increment(ref _messages);
     }
 
-    private async Task LeaveAsync(Inside inside)
+    private async Task LeaveAsync(JoinedGroup joined)
     {
-        await inside.Group.DisposeAsync();
-        await inside.Reading;
+        await joined.Group.DisposeAsync();
+        await joined.Reading;
         Interlocked.Increment(ref _leaves);
     }
 
     /// <summary>Checks that each group has the same last event and only the observers as members on every node. Called after all other clients have left.</summary>
     private async Task CompareObserversAsync(Observer[] observers)
     {
-        using var limit = new CancellationTokenSource(QuietWithin);
-        foreach (var name in Enumerable.Range(0, options.Groups).Select(Name))
+        using var limit = new CancellationTokenSource(ConvergenceTimeout);
+        foreach (var name in Enumerable.Range(0, options.Groups).Select(FormatGroupName))
         {
-            while (observers.Select(observer => observer.At(name).Witness.Last).Distinct().Count() > 1 || observers.Any(observer => observer.At(name).Group.Members.Count != nodes))
+            while (observers.Select(observer => observer.GetGroup(name).Recorder.Last).Distinct().Count() > 1 || observers.Any(observer => observer.GetGroup(name).Group.Members.Count != nodes))
             {
                 if (limit.IsCancellationRequested)
                 {
-                    _ledger.Mismatch($"{name}: the observers disagree at the end of the run: {string.Join(" and ", observers.Select(observer => $"{observer.At(name).Witness.Last} with {observer.At(name).Group.Members.Count} members"))}");
+                    _ledger.RecordMismatch($"{name}: the observers disagree at the end of the run: {string.Join(" and ", observers.Select(observer => $"{observer.GetGroup(name).Recorder.Last} with {observer.GetGroup(name).Group.Members.Count} members"))}");
                     break;
                 }
-                await Task.Delay(ComparePace, CancellationToken.None);
+                await Task.Delay(ComparePollInterval, CancellationToken.None);
             }
         }
     }
 
-    private sealed record Inside(ProcessGroup Group, OrderWitness Witness, Task Reading);
+    private sealed record JoinedGroup(ProcessGroup Group, MemberEventRecorder Recorder, Task Reading);
 
     private sealed class Observer(MembershipClient client) : IAsyncDisposable
     {
-        private readonly Dictionary<string, Inside> _inside = new(StringComparer.Ordinal);
+        private readonly Dictionary<string, JoinedGroup> _joinedGroups = new(StringComparer.Ordinal);
 
         public MembershipClient Client => client;
 
-        public void Add(string name, Inside inside)
+        public void Add(string name, JoinedGroup joined)
         {
-            lock (_inside) _inside.Add(name, inside);
+            lock (_joinedGroups) _joinedGroups.Add(name, joined);
         }
 
-        public Inside At(string name)
+        public JoinedGroup GetGroup(string name)
         {
-            lock (_inside) return _inside[name];
+            lock (_joinedGroups) return _joinedGroups[name];
         }
 
         public async ValueTask DisposeAsync()
         {
             await client.DisposeAsync();
-            await Task.WhenAll(_inside.Values.Select(static inside => inside.Reading));
+            await Task.WhenAll(_joinedGroups.Values.Select(static joined => joined.Reading));
         }
     }
 }

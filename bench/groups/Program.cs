@@ -14,7 +14,7 @@ const int Nodes = 3;
 const double Mebibyte = 1 << 20;
 const int Usage = 64;
 var options = new ChurnOptions(1000, 200, TimeSpan.FromSeconds(args.Contains("--before") ? 5 : 30), Environment.TickCount & 0xffff);
-var (older, rounds) = ((string?)null, Comparison.RoundsByDefault);
+var (older, rounds) = ((string?)null, Comparison.DefaultRounds);
 for (var i = 0; i < args.Length; i += 2)
 {
     var isNumber = int.TryParse(i + 1 < args.Length ? args[i + 1] : "", NumberStyles.None, CultureInfo.InvariantCulture, out var number);
@@ -34,9 +34,9 @@ for (var i = 0; i < args.Length; i += 2)
 
 try
 {
-    if (older is not null) return await new TwoBuilds(BuiltCopy.Of(older), BuiltCopy.Now, Nodes, options).RunAsync(rounds);
+    if (older is not null) return await new BuildComparison(BuildExecutables.FromClone(older), BuildExecutables.Current, Nodes, options).RunAsync(rounds);
 }
-catch (IncompleteCopyException incomplete)
+catch (IncompleteBuildException incomplete)
 {
     Console.Error.WriteLine($"--before: {incomplete.Message}");
     return Usage;
@@ -45,18 +45,18 @@ catch (IncompleteCopyException incomplete)
 await using var cluster = new LoopbackCluster(Nodes);
 await cluster.StartAllAsync();
 var before = Enumerable.Range(1, Nodes).Max(node => cluster.Daemon(node).ResidentBytes) / Mebibyte;
-var result = await GroupChurn.On(cluster, Nodes, options).RunAsync();
+var result = await GroupChurn.ForCluster(cluster, Nodes, options).RunAsync();
 var after = Enumerable.Range(1, Nodes).Max(node => cluster.Daemon(node).ResidentBytes) / Mebibyte;
 
 Console.WriteLine($"{options.Groups} groups, {options.Clients} clients on {Nodes} daemons, {options.Time.TotalSeconds:0} s, seed {options.Seed}, {Environment.ProcessorCount} cores");
 Console.WriteLine();
 Console.WriteLine("| joins/s | leaves/s | messages/s | events/s received | events compared | mismatches | largest daemon RSS MiB before, after |");
 Console.WriteLine("| --- | --- | --- | --- | --- | --- | --- |");
-var seconds = result.Took.TotalSeconds;
+var seconds = result.Duration.TotalSeconds;
 Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
-    $"| {result.Joins / seconds:0} | {result.Leaves / seconds:0} | {result.Messages / seconds:0} | {result.Ledger.Events / seconds:0} | {result.Ledger.Distinct} x {(double)result.Ledger.Events / Math.Max(1, result.Ledger.Distinct):0.0} members | {result.Ledger.Mismatches} | {before:0.0}, {after:0.0} |"));
+    $"| {result.Joins / seconds:0} | {result.Leaves / seconds:0} | {result.Messages / seconds:0} | {result.Ledger.Events / seconds:0} | {result.Ledger.DistinctEvents} x {(double)result.Ledger.Events / Math.Max(1, result.Ledger.DistinctEvents):0.0} members | {result.Ledger.Mismatches} | {before:0.0}, {after:0.0} |"));
 foreach (var finding in result.Ledger.Findings) Console.WriteLine($"- {finding}");
-if (result.Disturbance is { } disturbance) Console.WriteLine($"- inconclusive: {disturbance}");
+if (result.InconclusiveReason is { } disturbance) Console.WriteLine($"- inconclusive: {disturbance}");
 if (result.Ledger.Mismatches > 0) return 1;
-if (result.Disturbance is not null) return 2;
+if (result.InconclusiveReason is not null) return 2;
 return result.Joins == 0 ? 1 : 0;

@@ -12,7 +12,7 @@ using Membership.Namespaces;
 const string Address = "resources:\n  - { name: web-ip, type: ip, address: 10.98.0.100/24 }\n";
 int[] sizes = [3, 5, 8, 16];
 string[] timings = ["lan", "fast"];
-var (links, look, settle) = (1, TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(30));
+var (links, measurementTime, warmUpTime) = (1, TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(30));
 var hasResources = args.Contains("--resources");
 args = [.. args.Where(argument => argument != "--resources")];
 for (var i = 0; i + 1 < args.Length; i += 2)
@@ -22,8 +22,8 @@ for (var i = 0; i + 1 < args.Length; i += 2)
         case "--nodes": sizes = [.. args[i + 1].Split(',').Select(text => int.Parse(text, CultureInfo.InvariantCulture))]; break;
         case "--timing": timings = args[i + 1].Split(','); break;
         case "--links": links = int.Parse(args[i + 1], CultureInfo.InvariantCulture); break;
-        case "--look": look = TimeSpan.FromSeconds(int.Parse(args[i + 1], CultureInfo.InvariantCulture)); break;
-        case "--settle": settle = TimeSpan.FromSeconds(int.Parse(args[i + 1], CultureInfo.InvariantCulture)); break;
+        case "--look": measurementTime = TimeSpan.FromSeconds(int.Parse(args[i + 1], CultureInfo.InvariantCulture)); break;
+        case "--settle": warmUpTime = TimeSpan.FromSeconds(int.Parse(args[i + 1], CultureInfo.InvariantCulture)); break;
         default:
             Console.Error.WriteLine("usage: idle [--nodes 3,5] [--timing lan,fast] [--links N] [--look SECONDS] [--settle SECONDS] [--resources]");
             return 64;
@@ -36,7 +36,7 @@ if (Requirements.Missing() is { } missing)
     return 77;
 }
 
-Console.WriteLine($"{links} link(s) per node, {Environment.ProcessorCount} cores, measured for {look.TotalSeconds:0} s after {settle.TotalSeconds:0} s of warm-up");
+Console.WriteLine($"{links} link(s) per node, {Environment.ProcessorCount} cores, measured for {measurementTime.TotalSeconds:0} s after {warmUpTime.TotalSeconds:0} s of warm-up");
 Console.WriteLine();
 Console.WriteLine($"| profile | nodes | CPU % per node | packets/s sent per node and link | packets/s received | bytes/s sent | RSS MiB per node |{(hasResources ? " keeper: CPU % | RSS MiB |" : "")}");
 Console.WriteLine($"| --- | --- | --- | --- | --- | --- | --- |{(hasResources ? " --- | --- |" : "")}");
@@ -44,30 +44,30 @@ foreach (var timing in timings)
 {
     foreach (var size in sizes)
     {
-        await using var cluster = await NamespaceCluster.StartAsync(new ClusterPlan { Nodes = size, Links = links, Timing = timing, MoreConfiguration = hasResources ? Address : "" });
-        await Task.Delay(settle);
-        Process[] keepers = hasResources ? [.. cluster.Nodes.Select(KeeperOf)] : [];
-        var keeperCpu = CpuOf(keepers);
-        var cpu = Cpu(cluster);
-        var traffic = Traffic(cluster);
+        await using var cluster = await NamespaceCluster.StartAsync(new ClusterPlan { Nodes = size, Links = links, Timing = timing, ExtraConfiguration = hasResources ? Address : "" });
+        await Task.Delay(warmUpTime);
+        Process[] keepers = hasResources ? [.. cluster.Nodes.Select(FindKeeper)] : [];
+        var keeperCpu = SumProcessorTime(keepers);
+        var cpu = SumDaemonProcessorTime(cluster);
+        var traffic = SumTraffic(cluster);
         var started = Stopwatch.GetTimestamp();
-        await Task.Delay(look);
+        await Task.Delay(measurementTime);
         var elapsed = Stopwatch.GetElapsedTime(started).TotalSeconds;
-        cpu = Cpu(cluster) - cpu;
-        keeperCpu = CpuOf(keepers) - keeperCpu;
-        var after = Traffic(cluster);
-        var each = (double)size * links * elapsed;
+        cpu = SumDaemonProcessorTime(cluster) - cpu;
+        keeperCpu = SumProcessorTime(keepers) - keeperCpu;
+        var after = SumTraffic(cluster);
+        var linkSeconds = (double)size * links * elapsed;
         var resident = cluster.Nodes.Average(node => node.Daemon.ResidentBytes) / (1 << 20);
-        var ofKeepers = !hasResources ? "" : string.Create(CultureInfo.InvariantCulture,
+        var keeperColumns = !hasResources ? "" : string.Create(CultureInfo.InvariantCulture,
             $" {100 * keeperCpu.TotalSeconds / elapsed / size:0.00} | {keepers.Average(keeper => keeper.WorkingSet64) / (1 << 20):0.0} |");
         Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
-            $"| {timing} | {size} | {100 * cpu.TotalSeconds / elapsed / size:0.00} | {(after.Sent - traffic.Sent) / each:0.0} | {(after.Received - traffic.Received) / each:0.0} | {(after.Bytes - traffic.Bytes) / each:0} | {resident:0.0} |{ofKeepers}"));
+            $"| {timing} | {size} | {100 * cpu.TotalSeconds / elapsed / size:0.00} | {(after.Sent - traffic.Sent) / linkSeconds:0.0} | {(after.Received - traffic.Received) / linkSeconds:0.0} | {(after.Bytes - traffic.Bytes) / linkSeconds:0} | {resident:0.0} |{keeperColumns}"));
     }
 }
 
 return 0;
 
-static Process KeeperOf(ClusterNode node)
+static Process FindKeeper(ClusterNode node)
 {
     foreach (var process in Process.GetProcessesByName("membership-keeper").Concat(Process.GetProcessesByName("dotnet")))
     {
@@ -77,22 +77,22 @@ static Process KeeperOf(ClusterNode node)
     throw new InvalidOperationException($"no keeper process found for {node.Name}");
 }
 
-static TimeSpan CpuOf(Process[] processes)
+static TimeSpan SumProcessorTime(Process[] processes)
 {
     foreach (var process in processes) process.Refresh();
     return processes.Aggregate(TimeSpan.Zero, (sum, process) => sum + process.TotalProcessorTime);
 }
 
-static TimeSpan Cpu(NamespaceCluster cluster) => cluster.Nodes.Aggregate(TimeSpan.Zero, (sum, node) => sum + node.Daemon.ProcessorTime);
+static TimeSpan SumDaemonProcessorTime(NamespaceCluster cluster) => cluster.Nodes.Aggregate(TimeSpan.Zero, (sum, node) => sum + node.Daemon.ProcessorTime);
 
-static (long Sent, long Received, long Bytes) Traffic(NamespaceCluster cluster)
+static (long Sent, long Received, long Bytes) SumTraffic(NamespaceCluster cluster)
 {
     var (sent, received, bytes) = (0L, 0L, 0L);
     foreach (var node in cluster.Nodes)
     {
         for (var link = 0; link < cluster.Plan.Links; link++)
         {
-            var counted = cluster.Network.Traffic(node.Id, link);
+            var counted = cluster.Network.GetTraffic(node.Id, link);
             sent += counted.SentPackets;
             received += counted.ReceivedPackets;
             bytes += counted.SentBytes;

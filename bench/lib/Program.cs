@@ -13,11 +13,11 @@ switch (args)
     case ["programs", var clone]:
         try
         {
-            var copy = BuiltCopy.Of(clone);
+            var copy = BuildExecutables.FromClone(clone);
             Console.WriteLine($"{copy.Daemon}\n{copy.Cli}");
             return 0;
         }
-        catch (IncompleteCopyException incomplete)
+        catch (IncompleteBuildException incomplete)
         {
             Console.Error.WriteLine($"--before: {incomplete.Message}");
             return Usage;
@@ -29,7 +29,7 @@ switch (args)
         while (Console.ReadLine() is { } line)
         {
             var result = JsonSerializer.Deserialize<Result>(line, names) ?? throw new JsonException("a result is null");
-            comparison.Add(new Measure(result.Row, result.IsMoreBetter, result.Least), result.Round, result.Series, result.Value);
+            comparison.Add(new BenchmarkMetric(result.Row, result.IsMoreBetter, result.Least), result.Round, result.Series, result.Value);
         }
 
         return comparison.Write(Console.Out);

@@ -8,10 +8,10 @@ namespace Membership.Bench.Locks;
 internal sealed class Contender : IDisposable
 {
     /// <summary>The first command-line argument that makes this executable run as a contender.</summary>
-    public const string Word = "--contender";
+    public const string CommandFlag = "--contender";
 
     /// <summary>The number of lock names per request, which is the maximum that one request allows.</summary>
-    public const int Names = 1000;
+    public const int LockCount = 1000;
 
     private const string Ready = "ready";
 
@@ -19,10 +19,10 @@ internal sealed class Contender : IDisposable
 
     /// <summary>Starts a contender process that connects to the daemon at the given socket.</summary>
     public Contender(string socket) =>
-        _process = Process.Start(new ProcessStartInfo("dotnet", [typeof(Contender).Assembly.Location, Word, socket]) { RedirectStandardInput = true, RedirectStandardOutput = true })!;   // Null only with UseShellExecute.
+        _process = Process.Start(new ProcessStartInfo("dotnet", [typeof(Contender).Assembly.Location, CommandFlag, socket]) { RedirectStandardInput = true, RedirectStandardOutput = true })!;   // Null only with UseShellExecute.
 
     /// <summary>Waits until the contender has connected and is waiting for <see cref="Begin"/>.</summary>
-    public async Task ReadyAsync()
+    public async Task WaitUntilReadyAsync()
     {
         if (await _process.StandardOutput.ReadLineAsync() != Ready) throw new InvalidOperationException("a contending lock client failed to start; see its error output above");
     }
@@ -31,12 +31,12 @@ internal sealed class Contender : IDisposable
     public void Begin() => _process.StandardInput.WriteLine();
 
     /// <summary>Stops the contender. Returns how many times it acquired all locks, and the error that ended it early (empty if there was none).</summary>
-    public async Task<(int Times, string Trouble)> EndAsync()
+    public async Task<(int Times, string Trouble)> StopAsync()
     {
         _process.StandardInput.Close();
-        var answer = (await _process.StandardOutput.ReadToEndAsync()).Split(' ', 2);
+        var fields = (await _process.StandardOutput.ReadToEndAsync()).Split(' ', 2);
         await _process.WaitForExitAsync();
-        return answer is [var times, var trouble] ? (int.Parse(times, CultureInfo.InvariantCulture), trouble.Trim()) : (0, "the process crashed");
+        return fields is [var acquisitions, var error] ? (int.Parse(acquisitions, CultureInfo.InvariantCulture), error.Trim()) : (0, "the process crashed");
     }
 
     public void Dispose()
@@ -52,37 +52,37 @@ internal sealed class Contender : IDisposable
         await using (await client.Locks.AcquireAsync("connected")) { }
         Console.WriteLine(Ready);
         Console.ReadLine();
-        using var over = new CancellationTokenSource();
+        using var stop = new CancellationTokenSource();
         var end = Task.Run(() =>
         {
             Console.ReadLine();
-            over.Cancel();
+            stop.Cancel();
         });
-        var (times, trouble) = await TakeAsync(client, over.Token);
-        Console.WriteLine($"{times} {trouble}");
+        var (acquisitions, error) = await AcquireRepeatedlyAsync(client, stop.Token);
+        Console.WriteLine($"{acquisitions} {error}");
         await end;
     }
 
-    private static async Task<(int Times, string Trouble)> TakeAsync(MembershipClient client, CancellationToken over)
+    private static async Task<(int Times, string Trouble)> AcquireRepeatedlyAsync(MembershipClient client, CancellationToken stop)
     {
-        string[] names = [.. Enumerable.Range(0, Names).Select(static number => $"account {number}")];
-        var times = 0;
+        string[] names = [.. Enumerable.Range(0, LockCount).Select(static number => $"account {number}")];
+        var acquisitions = 0;
         try
         {
             while (true)
             {
-                await using var held = await client.Locks.AcquireAsync(names, over);
-                times++;
-                if (held.Lost.IsCancellationRequested) return (times, "the client lost its locks");
+                await using var held = await client.Locks.AcquireAsync(names, stop);
+                acquisitions++;
+                if (held.Lost.IsCancellationRequested) return (acquisitions, "the client lost its locks");
             }
         }
-        catch (OperationCanceledException) when (over.IsCancellationRequested)
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            return (times, "");
+            return (acquisitions, "");
         }
         catch (MembershipException refused)
         {
-            return (times, refused.Message.ReplaceLineEndings(" "));
+            return (acquisitions, refused.Message.ReplaceLineEndings(" "));
         }
     }
 }

@@ -16,14 +16,14 @@ internal sealed class EtcdLocker : ILocker
 
     public EtcdLocker(string address) => _locks = new Etcd.Lock.LockClient(_channel = GrpcChannel.ForAddress(address));
 
-    public async Task<TimeSpan> PairAsync(string name, CancellationToken cancellationToken)
+    public async Task<TimeSpan> AcquireAndReleaseAsync(string name, CancellationToken cancellationToken)
     {
         if (_lease == 0) _lease = (await new Lease.LeaseClient(_channel).LeaseGrantAsync(new LeaseGrantRequest { TTL = LeaseSeconds }, cancellationToken: cancellationToken)).ID;
         var began = Stopwatch.GetTimestamp();
         var taken = await _locks.LockAsync(new LockRequest { Name = ByteString.CopyFromUtf8(name), Lease = _lease }, cancellationToken: cancellationToken);
-        var lasted = Stopwatch.GetElapsedTime(began);
+        var acquireTime = Stopwatch.GetElapsedTime(began);
         await _locks.UnlockAsync(new UnlockRequest { Key = taken.Key }, cancellationToken: CancellationToken.None);
-        return lasted;
+        return acquireTime;
     }
 
     public ValueTask DisposeAsync()

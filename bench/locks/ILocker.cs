@@ -4,5 +4,5 @@ namespace Membership.Bench.Locks;
 internal interface ILocker : IAsyncDisposable
 {
     /// <summary>Acquires a lock and releases it. Returns how long the acquisition took.</summary>
-    Task<TimeSpan> PairAsync(string name, CancellationToken cancellationToken);
+    Task<TimeSpan> AcquireAndReleaseAsync(string name, CancellationToken cancellationToken);
 }

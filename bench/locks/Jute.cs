@@ -9,29 +9,29 @@ internal sealed class JuteWriter
 {
     private readonly ArrayBufferWriter<byte> _bytes = new();
 
-    public JuteWriter() => Int(0);   // A placeholder for the frame length, which ToFrame fills in.
+    public JuteWriter() => WriteInt32(0);   // A placeholder for the frame length, which ToFrame fills in.
 
-    public void Int(int value)
+    public void WriteInt32(int value)
     {
         BinaryPrimitives.WriteInt32BigEndian(_bytes.GetSpan(sizeof(int)), value);
         _bytes.Advance(sizeof(int));
     }
 
-    public void Long(long value)
+    public void WriteInt64(long value)
     {
         BinaryPrimitives.WriteInt64BigEndian(_bytes.GetSpan(sizeof(long)), value);
         _bytes.Advance(sizeof(long));
     }
 
-    public void Flag(bool value) => _bytes.Write([value ? (byte)1 : (byte)0]);
+    public void WriteBoolean(bool value) => _bytes.Write([value ? (byte)1 : (byte)0]);
 
-    public void Blob(ReadOnlySpan<byte> value)
+    public void WriteBytes(ReadOnlySpan<byte> value)
     {
-        Int(value.Length);
+        WriteInt32(value.Length);
         _bytes.Write(value);
     }
 
-    public void Text(string value) => Blob(Encoding.UTF8.GetBytes(value));
+    public void WriteString(string value) => WriteBytes(Encoding.UTF8.GetBytes(value));
 
     public byte[] ToFrame()
     {
@@ -44,18 +44,18 @@ internal sealed class JuteWriter
 /// <summary>Reads the encoding that <see cref="JuteWriter"/> writes, from a frame without its length prefix.</summary>
 internal sealed class JuteReader(byte[] frame)
 {
-    private int _place;
+    private int _offset;
 
-    public int Int() => BinaryPrimitives.ReadInt32BigEndian(Next(sizeof(int)));
+    public int ReadInt32() => BinaryPrimitives.ReadInt32BigEndian(ReadBytes(sizeof(int)));
 
-    public long Long() => BinaryPrimitives.ReadInt64BigEndian(Next(sizeof(long)));
+    public long ReadInt64() => BinaryPrimitives.ReadInt64BigEndian(ReadBytes(sizeof(long)));
 
-    public string Text() => Encoding.UTF8.GetString(Next(Int()));
+    public string ReadString() => Encoding.UTF8.GetString(ReadBytes(ReadInt32()));
 
-    private ReadOnlySpan<byte> Next(int bytes)
+    private ReadOnlySpan<byte> ReadBytes(int bytes)
     {
-        var next = frame.AsSpan(_place, bytes);
-        _place += bytes;
+        var next = frame.AsSpan(_offset, bytes);
+        _offset += bytes;
         return next;
     }
 }

@@ -10,26 +10,26 @@ internal sealed record LocksOptions(LocksMode Mode, int? Seconds = null, int? Ro
     public const string Usage = "usage: locks [--handover | --held N | --contention | --before DIR] [--seconds N] [--rounds N]";
 
     /// <summary>The number of locks to hold in mode <see cref="LocksMode.Held"/>.</summary>
-    public int Held { get; private init; }
+    public int HeldLockCount { get; private init; }
 
-    /// <summary>The clone that holds the older build, in mode <see cref="LocksMode.Before"/>.</summary>
-    public string Before { get; private init; } = "";
+    /// <summary>The clone that holds the older build, in mode <see cref="LocksMode.CompareBuilds"/>.</summary>
+    public string BaselineClone { get; private init; } = "";
 
     /// <summary>Parses the command line. Returns null if it is invalid.</summary>
     public static LocksOptions? Parse(ReadOnlySpan<string> arguments)
     {
-        var options = new LocksOptions(LocksMode.Peers);
+        var options = new LocksOptions(LocksMode.CompareSystems);
         for (var i = 0; i < arguments.Length; i++)
         {
             var value = i + 1 < arguments.Length ? arguments[i + 1] : "";
             _ = int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var number);
-            var isFirst = options.Mode == LocksMode.Peers;
+            var isModeUnset = options.Mode == LocksMode.CompareSystems;
             switch (arguments[i])
             {
-                case "--handover" when isFirst: options = options with { Mode = LocksMode.Handover }; continue;
-                case "--contention" when isFirst: options = options with { Mode = LocksMode.Contention }; continue;
-                case "--held" when isFirst && number > 0: options = options with { Mode = LocksMode.Held, Held = number }; break;
-                case "--before" when isFirst && value.Length > 0: options = options with { Mode = LocksMode.Before, Before = value }; break;
+                case "--handover" when isModeUnset: options = options with { Mode = LocksMode.Handover }; continue;
+                case "--contention" when isModeUnset: options = options with { Mode = LocksMode.Contention }; continue;
+                case "--held" when isModeUnset && number > 0: options = options with { Mode = LocksMode.Held, HeldLockCount = number }; break;
+                case "--before" when isModeUnset && value.Length > 0: options = options with { Mode = LocksMode.CompareBuilds, BaselineClone = value }; break;
                 case "--seconds" when number > 0: options = options with { Seconds = number }; break;
                 case "--rounds" when number > 0: options = options with { Rounds = number }; break;
                 default: return null;
@@ -45,9 +45,9 @@ internal sealed record LocksOptions(LocksMode Mode, int? Seconds = null, int? Ro
 /// <summary>The measurements that the lock benchmark offers.</summary>
 internal enum LocksMode
 {
-    Peers,
+    CompareSystems,
     Handover,
     Held,
     Contention,
-    Before,
+    CompareBuilds,
 }

@@ -8,7 +8,7 @@ internal sealed class MembershipLocker(string socket) : ILocker
 {
     private readonly MembershipClient _client = MembershipClient.Create(new MembershipClientOptions { Endpoint = socket, KeepsLocks = false });
 
-    public async Task<TimeSpan> PairAsync(string name, CancellationToken cancellationToken)
+    public async Task<TimeSpan> AcquireAndReleaseAsync(string name, CancellationToken cancellationToken)
     {
         var began = Stopwatch.GetTimestamp();
         await using var held = await _client.Locks.AcquireAsync(name, cancellationToken);

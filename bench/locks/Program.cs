@@ -13,13 +13,13 @@ using Membership.Bench.Locks;
 using Membership.Namespaces;
 
 const int Nodes = 3;
-const int Usage = 64, NoPeer = 69, Missing = 77;
+const int Usage = 64, SystemNotInstalled = 69, Missing = 77;
 switch (args)
 {
-    case [Handover.HolderWord, var socket, var keeps]:
-        await Handover.HoldAsync(socket, bool.Parse(keeps));
+    case [HandoverBenchmark.HolderFlag, var socket, var isCached]:
+        await HandoverBenchmark.HoldAsync(socket, bool.Parse(isCached));
         return 0;
-    case [Contender.Word, var socket]:
+    case [Contender.CommandFlag, var socket]:
         await Contender.RunAsync(socket);
         return 0;
 }
@@ -33,12 +33,12 @@ if (LocksOptions.Parse(args) is not { } options)
 Environment.SetEnvironmentVariable("DOTNET_ROOT", DaemonProgram.DotnetRoot);
 switch (options.Mode)
 {
-    case LocksMode.Before:
+    case LocksMode.CompareBuilds:
         try
         {
-            return await new TwoBuilds(BuiltCopy.Of(options.Before), BuiltCopy.Now, options.Rounds ?? Comparison.RoundsByDefault, options.Seconds ?? 3).RunAsync();
+            return await new BuildComparison(BuildExecutables.FromClone(options.BaselineClone), BuildExecutables.Current, options.Rounds ?? Comparison.DefaultRounds, options.Seconds ?? 3).RunAsync();
         }
-        catch (IncompleteCopyException incomplete)
+        catch (IncompleteBuildException incomplete)
         {
             Console.Error.WriteLine($"--before: {incomplete.Message}");
             return Usage;
@@ -48,16 +48,16 @@ switch (options.Mode)
         Console.Error.WriteLine(missing);
         return Missing;
     case LocksMode.Contention:
-        return await Contention.RunAsync(TimeSpan.FromSeconds(options.Seconds ?? 60));
-    case LocksMode.Peers when Peers.Missing is { } absent:
+        return await ContentionBenchmark.RunAsync(TimeSpan.FromSeconds(options.Seconds ?? 60));
+    case LocksMode.CompareSystems when ThroughputBenchmark.MissingSystemError is { } absent:
         Console.Error.WriteLine(absent);
-        return NoPeer;
+        return SystemNotInstalled;
 }
 
 await using var cluster = new LoopbackCluster(Nodes);
 await cluster.StartAllAsync();
 var rounds = options.Rounds ?? 3;
-if (options.Mode == LocksMode.Handover) await new Handover(cluster, rounds).RunAsync();
-else if (options.Mode == LocksMode.Held) await new Population(cluster, Nodes, options.Held).RunAsync();
-else await new Peers(cluster, Nodes, rounds, TimeSpan.FromSeconds(options.Seconds ?? 5)).RunAsync();
+if (options.Mode == LocksMode.Handover) await new HandoverBenchmark(cluster, rounds).RunAsync();
+else if (options.Mode == LocksMode.Held) await new HeldLocksBenchmark(cluster, Nodes, options.HeldLockCount).RunAsync();
+else await new ThroughputBenchmark(cluster, Nodes, rounds, TimeSpan.FromSeconds(options.Seconds ?? 5)).RunAsync();
 return 0;

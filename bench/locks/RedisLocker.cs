@@ -7,21 +7,21 @@ namespace Membership.Bench.Locks;
 internal sealed class RedisLocker(string socket) : ILocker
 {
     private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-    private StreamReader? _answers;
+    private StreamReader? _replies;
 
-    public async Task<TimeSpan> PairAsync(string name, CancellationToken cancellationToken)
+    public async Task<TimeSpan> AcquireAndReleaseAsync(string name, CancellationToken cancellationToken)
     {
-        if (_answers is null)
+        if (_replies is null)
         {
             await _socket.ConnectAsync(new UnixDomainSocketEndPoint(socket), cancellationToken);
-            _answers = new StreamReader(new NetworkStream(_socket));
+            _replies = new StreamReader(new NetworkStream(_socket));
         }
 
         var began = Stopwatch.GetTimestamp();
-        while (await AskAsync($"SET {name} 1 NX PX 600000", cancellationToken) != "+OK") await Task.Delay(1, cancellationToken);
-        var lasted = Stopwatch.GetElapsedTime(began);
-        await AskAsync($"DEL {name}", CancellationToken.None);
-        return lasted;
+        while (await SendCommandAsync($"SET {name} 1 NX PX 600000", cancellationToken) != "+OK") await Task.Delay(1, cancellationToken);
+        var acquireTime = Stopwatch.GetElapsedTime(began);
+        await SendCommandAsync($"DEL {name}", CancellationToken.None);
+        return acquireTime;
     }
 
     public ValueTask DisposeAsync()
@@ -30,9 +30,9 @@ internal sealed class RedisLocker(string socket) : ILocker
         return ValueTask.CompletedTask;
     }
 
-    private async Task<string?> AskAsync(string command, CancellationToken cancellationToken)
+    private async Task<string?> SendCommandAsync(string command, CancellationToken cancellationToken)
     {
         await _socket.SendAsync(System.Text.Encoding.ASCII.GetBytes($"{command}\r\n"), cancellationToken);
-        return await _answers!.ReadLineAsync(cancellationToken);   // The caller has connected the socket.
+        return await _replies!.ReadLineAsync(cancellationToken);   // The caller has connected the socket.
     }
 }

@@ -8,11 +8,11 @@ namespace Membership.Bench.Locks;
 internal sealed class ZooKeeperCluster : IDisposable
 {
     /// <summary>The path of the server's JAR file in the Debian package. The JAR references all its dependencies.</summary>
-    private const string Archive = "/usr/share/java/zookeeper.jar";
+    private const string ServerJar = "/usr/share/java/zookeeper.jar";
 
     private const int PortMin = 32_400;   // Above the ports of etcd.
 
-    private static readonly TimeSpan FormsWithin = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan StartupTimeout = TimeSpan.FromMinutes(1);
 
     private readonly string _folder = Path.Combine("/dev/shm", $"bench-zookeeper-{Environment.ProcessId}");
     private readonly List<Process> _servers = [];
@@ -26,7 +26,7 @@ internal sealed class ZooKeeperCluster : IDisposable
             var settings = Path.Combine(folder, "zoo.cfg");
             File.WriteAllText(Path.Combine(folder, "myid"), $"{server}");
             File.WriteAllLines(settings, ["tickTime=2000", "initLimit=10", "syncLimit=5", "maxClientCnxns=0", "admin.enableServer=false", $"dataDir={folder}", "clientPortAddress=127.0.0.1", $"clientPort={Port(server)}", .. all]);
-            string[] arguments = ["-Xmx512m", "-Dzookeeper.jmx.log4j.disable=true", "-cp", Archive, "org.apache.zookeeper.server.quorum.QuorumPeerMain", settings];
+            string[] arguments = ["-Xmx512m", "-Dzookeeper.jmx.log4j.disable=true", "-cp", ServerJar, "org.apache.zookeeper.server.quorum.QuorumPeerMain", settings];
             var started = Process.Start(new ProcessStartInfo("java", arguments) { RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = folder })!;   // Null only with UseShellExecute.
             started.BeginOutputReadLine();
             started.BeginErrorReadLine();
@@ -34,17 +34,17 @@ internal sealed class ZooKeeperCluster : IDisposable
         }
     }
 
-    public static bool IsInstalled => File.Exists(Archive) && Command.Find("java") is not null;
+    public static bool IsInstalled => File.Exists(ServerJar) && Command.Find("java") is not null;
 
     public static int Port(int server) => PortMin + server;
 
     /// <summary>Waits until every server responds. The servers reject all clients until they have elected a leader.</summary>
-    public async Task FormAsync()
+    public async Task WaitUntilReadyAsync()
     {
         for (var server = 1; server <= _servers.Count; server++)
         {
             var port = Port(server);
-            await Eventually.HoldsAsync($"ZooKeeper responds on port {port}", FormsWithin, () => AnswersAsync(port));
+            await Eventually.HoldsAsync($"ZooKeeper responds on port {port}", StartupTimeout, () => IsRespondingAsync(port));
         }
     }
 
@@ -60,12 +60,12 @@ internal sealed class ZooKeeperCluster : IDisposable
         if (Directory.Exists(_folder)) Directory.Delete(_folder, recursive: true);
     }
 
-    private static async Task<bool> AnswersAsync(int port)
+    private static async Task<bool> IsRespondingAsync(int port)
     {
         try
         {
             await using var locker = new ZooKeeperLocker(port);
-            await locker.PairAsync("first", CancellationToken.None);
+            await locker.AcquireAndReleaseAsync("first", CancellationToken.None);
             return true;
         }
         catch (Exception refused) when (refused is SocketException or IOException)

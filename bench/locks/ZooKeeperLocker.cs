@@ -8,28 +8,28 @@ internal sealed class ZooKeeperLocker(int port) : ILocker
     private readonly ZooKeeperSession _session = new();
     private readonly HashSet<string> _names = [];
 
-    public async Task<TimeSpan> PairAsync(string name, CancellationToken cancellationToken)
+    public async Task<TimeSpan> AcquireAndReleaseAsync(string name, CancellationToken cancellationToken)
     {
         if (_names.Count == 0) await _session.OpenAsync(port, cancellationToken);
-        if (_names.Add(name)) await _session.CreateAsync($"/{name}", ZooKeeperSession.Lasting, cancellationToken);
+        if (_names.Add(name)) await _session.CreateAsync($"/{name}", ZooKeeperSession.Persistent, cancellationToken);
         var began = Stopwatch.GetTimestamp();
-        var own = await _session.CreateAsync($"/{name}/", ZooKeeperSession.OfSessionAndNumbered, cancellationToken);
-        while (await BeforeAsync(name, own, cancellationToken) is { } before)
+        var ownPath = await _session.CreateAsync($"/{name}/", ZooKeeperSession.EphemeralSequential, cancellationToken);
+        while (await FindPredecessorAsync(name, ownPath, cancellationToken) is { } predecessor)
         {
-            if (await _session.ExistsAsync(before, cancellationToken)) await _session.ChangedAsync(before, cancellationToken);
+            if (await _session.ExistsAsync(predecessor, cancellationToken)) await _session.WaitForWatchAsync(predecessor, cancellationToken);
         }
 
-        var lasted = Stopwatch.GetElapsedTime(began);
-        await _session.DeleteAsync(own, CancellationToken.None);
-        return lasted;
+        var acquireTime = Stopwatch.GetElapsedTime(began);
+        await _session.DeleteAsync(ownPath, CancellationToken.None);
+        return acquireTime;
     }
 
     public ValueTask DisposeAsync() => _session.DisposeAsync();
 
     /// <summary>Returns the znode that immediately precedes this client's znode, or null if there is none and the client holds the lock.</summary>
-    private async Task<string?> BeforeAsync(string name, string own, CancellationToken cancellationToken)
+    private async Task<string?> FindPredecessorAsync(string name, string ownPath, CancellationToken cancellationToken)
     {
-        var all = (await _session.ChildrenAsync($"/{name}", cancellationToken)).Select(child => $"/{name}/{child}");
-        return all.Where(other => string.CompareOrdinal(other, own) < 0).Max(StringComparer.Ordinal);
+        var all = (await _session.GetChildrenAsync($"/{name}", cancellationToken)).Select(child => $"/{name}/{child}");
+        return all.Where(other => string.CompareOrdinal(other, ownPath) < 0).Max(StringComparer.Ordinal);
     }
 }

@@ -6,7 +6,7 @@ namespace Membership.Dlm;
 public interface ILockEffects
 {
     /// <summary>Submits an operation on the lock table to the total order. Returns its sequence number, or 0 if too many operations are in flight.</summary>
-    ulong SubmitLockOperation(ReadOnlySpan<byte> operation, LatencyHint whoWaits = LatencyHint.AnyMemberWaits);
+    ulong SubmitLockOperation(ReadOnlySpan<byte> operation, LatencyHint latencyHint = LatencyHint.AnyMemberWaits);
 
     /// <summary>Delivers a lock event to a session of this node.</summary>
     void OnLockEvent(in LockEvent lockEvent);

@@ -59,7 +59,7 @@ internal sealed class LockReplica : Replica, ILockEffects
         // Sessions are notified through lock events instead.
     }
 
-    ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation, LatencyHint whoWaits) => Replication.Submit(0, operation, this, whoWaits);
+    ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation, LatencyHint latencyHint) => Replication.Submit(0, operation, this, latencyHint);
 
     void ILockEffects.OnLockEvent(in LockEvent lockEvent) => Wiring.Observer.OnLockEvent(lockEvent);
 

@@ -9,16 +9,16 @@ internal static class Allocations
     /// Runs the work three times and returns the fewest bytes that one round allocated. The runtime occasionally allocates on the working
     /// thread for its own purposes, which affects a single round. Allocations of the work itself appear in every round.
     /// </summary>
-    public static long Of(Action round)
+    public static long Measure(Action round)
     {
-        var least = long.MaxValue;
+        var fewestBytes = long.MaxValue;
         for (var i = 0; i < Rounds; i++)
         {
             var before = GC.GetAllocatedBytesForCurrentThread();
             round();
-            least = Math.Min(least, GC.GetAllocatedBytesForCurrentThread() - before);
+            fewestBytes = Math.Min(fewestBytes, GC.GetAllocatedBytesForCurrentThread() - before);
         }
 
-        return least;
+        return fewestBytes;
     }
 }

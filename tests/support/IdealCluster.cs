@@ -16,26 +16,26 @@ internal readonly record struct Arrival(NodeId From, NodeId To, LinkId Link, byt
 /// <remarks>The cluster allocates nothing after warm-up, so that tests can measure the allocations of the nodes.</remarks>
 internal abstract class IdealCluster<THost> : VirtualTime<THost, Arrival>, IIdealNetwork where THost : IdealHost
 {
-    private const int BuffersAtFirst = 512;
+    private const int InitialBufferCount = 512;
     private const int DatagramBytesMax = 9000;
-    private static readonly TimeSpan Hop = TimeSpan.FromMicroseconds(50);
+    private static readonly TimeSpan HopLatency = TimeSpan.FromMicroseconds(50);
 
     /// <summary>Buffers of finished clusters, kept for reuse because a fuzzer creates thousands of clusters.</summary>
-    private static readonly ConcurrentStack<byte[]> Spare = new();
+    private static readonly ConcurrentStack<byte[]> SharedBufferPool = new();
 
     private readonly Stack<byte[]> _buffers = new();
 
     protected IdealCluster(int nodes)
     {
         Table = new NodeTable(Enumerable.Range(1, nodes).Select(static id => new NodeId((ushort)id)));
-        for (var i = 0; i < BuffersAtFirst; i++) _buffers.Push(Spare.TryPop(out var kept) ? kept : new byte[DatagramBytesMax]);
+        for (var i = 0; i < InitialBufferCount; i++) _buffers.Push(SharedBufferPool.TryPop(out var kept) ? kept : new byte[DatagramBytesMax]);
     }
 
     /// <summary>The table of all nodes. Node ids start at 1.</summary>
     public NodeTable Table { get; }
 
     /// <summary>The directed node pairs whose packets are dropped, as zero-based positions in the node table.</summary>
-    public HashSet<(int From, int To)> Cuts { get; } = [];
+    public HashSet<(int From, int To)> BlockedPairs { get; } = [];
 
     public long Datagrams { get; private set; }
 
@@ -49,22 +49,22 @@ internal abstract class IdealCluster<THost> : VirtualTime<THost, Arrival>, IIdea
             throw new InvalidOperationException("the nodes did not form a common view");
     }
 
-    public virtual void Carry(NodeId from, NodeId to, LinkId link, ReadOnlySpan<byte> datagram)
+    public virtual void SendDatagram(NodeId from, NodeId to, LinkId link, ReadOnlySpan<byte> datagram)
     {
-        if (Cuts.Contains((from.Value - 1, to.Value - 1))) return;
+        if (BlockedPairs.Contains((from.Value - 1, to.Value - 1))) return;
         Datagrams++;
         var buffer = _buffers.TryPop(out var free) ? free : new byte[DatagramBytesMax];
         datagram.CopyTo(buffer);
-        Schedule(Hop, new Arrival(from, to, link, buffer, datagram.Length));
+        Schedule(HopLatency, new Arrival(from, to, link, buffer, datagram.Length));
     }
 
     public void Write(NodeId node, Action written) => Schedule(TimeSpan.Zero, new Arrival(node, node, default, null, 0, written));
 
     /// <summary>Disposes all nodes and returns the buffers to the shared pool for the next cluster.</summary>
-    protected void End()
+    protected void DisposeNodes()
     {
         foreach (var node in Nodes) node.Core.Dispose();
-        foreach (var buffer in Pending.Select(static arrival => arrival.Buffer).OfType<byte[]>().Concat(_buffers)) Spare.Push(buffer);
+        foreach (var buffer in Pending.Select(static arrival => arrival.Buffer).OfType<byte[]>().Concat(_buffers)) SharedBufferPool.Push(buffer);
     }
 
     protected override void RunEvent(Arrival scheduledEvent)
@@ -81,7 +81,7 @@ internal interface IIdealNetwork
 {
     Instant Now { get; }
 
-    void Carry(NodeId from, NodeId to, LinkId link, ReadOnlySpan<byte> datagram);
+    void SendDatagram(NodeId from, NodeId to, LinkId link, ReadOnlySpan<byte> datagram);
 
     /// <summary>Simulates a disk write. The callback reports it as durable after the node has finished processing its current input.</summary>
     void Write(NodeId node, Action written);
@@ -95,7 +95,7 @@ internal abstract class IdealHost(IIdealNetwork network, NodeId id, NodeTable ta
     /// <summary>The nodes in this node's configuration.</summary>
     public NodeTable Table { get; protected set; } = table;
 
-    public IncarnationId Boot { get; protected init; } = new(1, 999UL + id.Value);
+    public IncarnationId Incarnation { get; protected init; } = new(1, 999UL + id.Value);
 
     public MembershipNode Core { get; private set; } = null!;   // set by Build before any test reads it
 
@@ -135,7 +135,7 @@ internal abstract class IdealHost(IIdealNetwork network, NodeId id, NodeTable ta
     {
         foreach (var to in targets)
         {
-            for (var at = 0; at < datagrams.Length; at += segmentBytes) network.Carry(id, Table[to], link, datagrams.Slice(at, Math.Min(segmentBytes, datagrams.Length - at)));
+            for (var at = 0; at < datagrams.Length; at += segmentBytes) network.SendDatagram(id, Table[to], link, datagrams.Slice(at, Math.Min(segmentBytes, datagrams.Length - at)));
         }
     }
 
@@ -161,6 +161,6 @@ internal abstract class IdealHost(IIdealNetwork network, NodeId id, NodeTable ta
     protected void Build(LinkOptions links, TotemOptions totem, NodeTable voters, ICipherSuite ciphers, int seed)
     {
         var quorum = new QuorumOptions { Self = id, Voters = [.. voters.Nodes(voters.All).Select(static node => new Voter(node, 1))] };
-        Core = new MembershipNode(new NodeStartOptions(links, totem, quorum, null, new CpgOptions { Self = id }, Boot, 0, 2048, seed), ciphers);
+        Core = new MembershipNode(new NodeStartOptions(links, totem, quorum, null, new CpgOptions { Self = id }, Incarnation, 0, 2048, seed), ciphers);
     }
 }

@@ -6,5 +6,5 @@ namespace Membership.Tests;
 internal static class NoWatchdog
 {
     [ModuleInitializer]
-    internal static void Refuse() => Environment.SetEnvironmentVariable("MEMBERSHIP_NO_WATCHDOG", "1");
+    internal static void DisableWatchdog() => Environment.SetEnvironmentVariable("MEMBERSHIP_NO_WATCHDOG", "1");
 }

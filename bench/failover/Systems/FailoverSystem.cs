@@ -5,8 +5,8 @@ namespace Membership.Bench.Failover.Systems;
 /// <summary>A high-availability system that fails a virtual IP over between machines. Subclasses define how to install, start and query it.</summary>
 /// <param name="Name">The name that selects this system on the command line.</param>
 /// <param name="Title">A short description of the system and its settings.</param>
-/// <param name="Machines">The number of machines that share the virtual IP.</param>
-internal abstract record FailoverSystem(string Name, string Title, int Machines)
+/// <param name="MachineCount">The number of machines that share the virtual IP.</param>
+internal abstract record FailoverSystem(string Name, string Title, int MachineCount)
 {
     /// <summary>The systems that are measured by default, in the order of the result table.</summary>
     public static IReadOnlyList<FailoverSystem> All { get; } =
@@ -16,25 +16,25 @@ internal abstract record FailoverSystem(string Name, string Title, int Machines)
     ];
 
     /// <summary>The systems that are measured only on request: a virtual IP colocated with three processes, as ordinary and as exclusive resources.</summary>
-    public static IReadOnlyList<FailoverSystem> Groups { get; } = [new MembershipSystem("lan", Group.Ordinary), new MembershipSystem("lan", Group.Exclusive)];
+    public static IReadOnlyList<FailoverSystem> WithResourceGroups { get; } = [new MembershipSystem("lan", ResourceGroupKind.Ordinary), new MembershipSystem("lan", ResourceGroupKind.Exclusive)];
 
     /// <summary>The files that the system requires, each with the Debian package that provides it.</summary>
-    public abstract IReadOnlyList<(string File, string Package)> Needs { get; }
+    public abstract IReadOnlyList<(string File, string Package)> RequiredFiles { get; }
 
     /// <summary>The number of virtual IPs that the machines share.</summary>
-    public int Addresses { get; init; } = 1;
+    public int AddressCount { get; init; } = 1;
 
     /// <summary>Returns this system configured for a setup, or null if it is not measured in that setup.</summary>
-    public virtual FailoverSystem? For(Setup setup) => setup == Setup.Ordinary ? this : null;
+    public virtual FailoverSystem? ForSetup(Setup setup) => setup == Setup.Default ? this : null;
 
     /// <summary>How long the owner must have been powered on before a failure may be injected.</summary>
-    public virtual TimeSpan Rest => TimeSpan.Zero;
+    public virtual TimeSpan MinimumUptime => TimeSpan.Zero;
 
     /// <summary>Writes the configuration to a machine's disk.</summary>
     public abstract void Install(TestBed bed, Machine machine);
 
     /// <summary>Returns the shell script that starts the system on a machine.</summary>
-    public abstract string Boot(TestBed bed, Machine machine);
+    public abstract string GetBootScript(TestBed bed, Machine machine);
 
     /// <summary>Completes the configuration. Called once, after all machines of a new test bed are powered on.</summary>
     public virtual Task PrepareAsync(TestBed bed, CancellationToken cancellationToken) => Task.CompletedTask;
@@ -46,17 +46,17 @@ internal abstract record FailoverSystem(string Name, string Title, int Machines)
     public abstract void Move(TestBed bed, Machine owner);
 
     /// <summary>Removes any constraint that <see cref="Move"/> left behind.</summary>
-    public virtual void AfterMove(TestBed bed, Machine before)
+    public virtual void AfterMove(TestBed bed, Machine previousOwner)
     {
     }
 
     /// <summary>Returns the ids of the processes that make up the system's daemon.</summary>
-    public virtual IReadOnlyList<int> Daemon(Machine machine) => machine.Processes();
+    public virtual IReadOnlyList<int> GetDaemonProcesses(Machine machine) => machine.ListProcesses();
 
     /// <summary>Shuts the system down cleanly on a machine, by sending SIGTERM to the daemon's first process.</summary>
     protected void Stop(Machine machine)
     {
-        var daemon = Daemon(machine);
+        var daemon = GetDaemonProcesses(machine);
         Native.Signal(daemon.Count > 0 ? daemon.Min() : throw new CommandFailedException($"no daemon is running on {machine.Name}"), Native.SignalTerminate);
     }
 }

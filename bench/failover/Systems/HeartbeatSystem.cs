@@ -3,9 +3,9 @@ using Membership.Namespaces;
 namespace Membership.Bench.Failover.Systems;
 
 /// <summary>Linux-HA heartbeat with its built-in resource manager (haresources), on two machines.</summary>
-internal sealed record HeartbeatSystem() : FailoverSystem("heartbeat", "heartbeat, keepalive 1 s, deadtime 5 s, two machines", Machines: 2)
+internal sealed record HeartbeatSystem() : FailoverSystem("heartbeat", "heartbeat, keepalive 1 s, deadtime 5 s, two machines", MachineCount: 2)
 {
-    public override IReadOnlyList<(string File, string Package)> Needs =>
+    public override IReadOnlyList<(string File, string Package)> RequiredFiles =>
         [("/usr/libexec/heartbeat/heartbeat", "heartbeat"), ("/usr/lib/ocf/resource.d/heartbeat/IPaddr2", "resource-agents")];
 
     public override void Install(TestBed bed, Machine machine)
@@ -25,7 +25,7 @@ internal sealed record HeartbeatSystem() : FailoverSystem("heartbeat", "heartbea
         machine.Write("/authkeys", "auth 1\n1 sha1 bench\n");
     }
 
-    public override string Boot(TestBed bed, Machine machine) => """
+    public override string GetBootScript(TestBed bed, Machine machine) => """
         mkdir -p /run/heartbeat/ccm /run/heartbeat/dopd /run/resource-agents
         chown hacluster:haclient /run/heartbeat /run/heartbeat/ccm /run/heartbeat/dopd
         cp "$2/ha.cf" "$2/haresources" "$2/authkeys" /etc/ha.d

@@ -3,11 +3,11 @@ namespace Membership.Bench.Failover.Systems;
 /// <summary>keepalived, with the first machine preferred and automatic failback. With several virtual IPs, the advertisements list only the first, as the keepalived manual advises.</summary>
 /// <param name="IsFast">Whether to use VRRPv3 with an advertisement every 0.1 s, instead of VRRPv2 with one every second.</param>
 internal sealed record KeepalivedSystem(bool IsFast)
-    : FailoverSystem(IsFast ? "keepalived-fast" : "keepalived", IsFast ? "keepalived, VRRPv3, adverts every 0.1 s, two machines" : "keepalived, VRRPv2, adverts every second (default), two machines", Machines: 2)
+    : FailoverSystem(IsFast ? "keepalived-fast" : "keepalived", IsFast ? "keepalived, VRRPv3, adverts every 0.1 s, two machines" : "keepalived, VRRPv2, adverts every second (default), two machines", MachineCount: 2)
 {
-    public override IReadOnlyList<(string File, string Package)> Needs => [("/usr/sbin/keepalived", "keepalived")];
+    public override IReadOnlyList<(string File, string Package)> RequiredFiles => [("/usr/sbin/keepalived", "keepalived")];
 
-    public override FailoverSystem For(Setup setup) => setup == Setup.ManyAddresses ? this with { Addresses = Failure.Many } : this;
+    public override FailoverSystem ForSetup(Setup setup) => setup == Setup.ManyAddresses ? this with { AddressCount = Failure.ManyAddressCount } : this;
 
     public override void Install(TestBed bed, Machine machine) => machine.Write("/keepalived.conf", $$"""
         global_defs {
@@ -30,10 +30,10 @@ internal sealed record KeepalivedSystem(bool IsFast)
 
         """);
 
-    public override string Boot(TestBed bed, Machine machine) =>
+    public override string GetBootScript(TestBed bed, Machine machine) =>
         $"keepalived --vrrp --dont-fork --log-console --use-file '{machine.Folder}/keepalived.conf' >> /var/log/keepalived.log 2>&1 &";
 
-    public override bool IsSettled(TestBed bed, Machine owner) => owner.Host == 1 && bed.Machines.All(machine => Daemon(machine).Count > 0);
+    public override bool IsSettled(TestBed bed, Machine owner) => owner.Host == 1 && bed.Machines.All(machine => GetDaemonProcesses(machine).Count > 0);
 
     public override void Move(TestBed bed, Machine owner) => Stop(owner);
 }

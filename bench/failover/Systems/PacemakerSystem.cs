@@ -3,13 +3,13 @@ using Membership.Namespaces;
 namespace Membership.Bench.Failover.Systems;
 
 /// <summary>Pacemaker on corosync, with fencing disabled because the test bed has no fence device for it.</summary>
-internal sealed record PacemakerSystem() : FailoverSystem("pacemaker", "pacemaker with corosync, token 1 s, no fencing, majority of three machines", Machines: 3)
+internal sealed record PacemakerSystem() : FailoverSystem("pacemaker", "pacemaker with corosync, token 1 s, no fencing, majority of three machines", MachineCount: 3)
 {
     private const string Resource = "web-ip";
 
-    private static readonly TimeSpan FirstElection = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan FirstElectionTimeout = TimeSpan.FromSeconds(60);
 
-    public override IReadOnlyList<(string File, string Package)> Needs =>
+    public override IReadOnlyList<(string File, string Package)> RequiredFiles =>
     [
         ("/usr/sbin/corosync", "corosync"), ("/usr/sbin/pacemakerd", "pacemaker"), ("/usr/sbin/crm_resource", "pacemaker-cli-utils"),
         ("/usr/lib/ocf/resource.d/heartbeat/IPaddr2", "resource-agents"),
@@ -44,7 +44,7 @@ internal sealed record PacemakerSystem() : FailoverSystem("pacemaker", "pacemake
             """);
     }
 
-    public override string Boot(TestBed bed, Machine machine) => """
+    public override string GetBootScript(TestBed bed, Machine machine) => """
         mkdir -p /run/crm /run/resource-agents /var/log/pacemaker
         chown hacluster:haclient /run/crm
         cp "$2/corosync.conf" /etc/corosync
@@ -54,7 +54,7 @@ internal sealed record PacemakerSystem() : FailoverSystem("pacemaker", "pacemake
 
     public override async Task PrepareAsync(TestBed bed, CancellationToken cancellationToken)
     {
-        await TestBed.UntilAsync("all nodes to be online in Pacemaker", FirstElection, () => AreOnline(bed, bed.Machines[0]), cancellationToken, TestBed.SlowPace);
+        await TestBed.WaitUntilAsync("all nodes to be online in Pacemaker", FirstElectionTimeout, () => AreOnline(bed, bed.Machines[0]), cancellationToken, TestBed.SlowPollInterval);
         bed.Machines[0].Run($"""
             crm_attribute --name stonith-enabled --update false
             crm_attribute --type rsc_defaults --name resource-stickiness --update 100
@@ -72,10 +72,10 @@ internal sealed record PacemakerSystem() : FailoverSystem("pacemaker", "pacemake
     public override bool IsSettled(TestBed bed, Machine owner) => AreOnline(bed, owner);
 
     public override void Move(TestBed bed, Machine owner) =>
-        owner.Run($"crm_resource --resource {Resource} --move --node {bed.Machines[owner.Host % Machines].Name}");
+        owner.Run($"crm_resource --resource {Resource} --move --node {bed.Machines[owner.Host % MachineCount].Name}");
 
-    public override void AfterMove(TestBed bed, Machine before) => before.Run($"crm_resource --resource {Resource} --clear");
+    public override void AfterMove(TestBed bed, Machine previousOwner) => previousOwner.Run($"crm_resource --resource {Resource} --clear");
 
-    private static bool AreOnline(TestBed bed, Machine asked) =>
-        asked.Run("crm_mon --one-shot").Contains($"Online: [ {string.Join(' ', bed.Machines.Select(node => node.Name))} ]", StringComparison.Ordinal);
+    private static bool AreOnline(TestBed bed, Machine queriedMachine) =>
+        queriedMachine.Run("crm_mon --one-shot").Contains($"Online: [ {string.Join(' ', bed.Machines.Select(node => node.Name))} ]", StringComparison.Ordinal);
 }

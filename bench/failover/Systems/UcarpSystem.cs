@@ -1,23 +1,23 @@
 namespace Membership.Bench.Failover.Systems;
 
 /// <summary>ucarp, with the first machine preferred and automatic failback.</summary>
-internal sealed record UcarpSystem() : FailoverSystem("ucarp", "ucarp, adverts every second (default), two machines", Machines: 2)
+internal sealed record UcarpSystem() : FailoverSystem("ucarp", "ucarp, adverts every second (default), two machines", MachineCount: 2)
 {
-    private const UnixFileMode Program = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+    private const UnixFileMode ExecutableMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
-    public override IReadOnlyList<(string File, string Package)> Needs => [("/usr/sbin/ucarp", "ucarp")];
+    public override IReadOnlyList<(string File, string Package)> RequiredFiles => [("/usr/sbin/ucarp", "ucarp")];
 
     public override void Install(TestBed bed, Machine machine)
     {
-        machine.Write("/up", "#!/bin/sh\nexec ip address add \"$2/24\" dev \"$1\"\n", Program);
-        machine.Write("/down", "#!/bin/sh\nexec ip address delete \"$2/24\" dev \"$1\"\n", Program);
+        machine.Write("/up", "#!/bin/sh\nexec ip address add \"$2/24\" dev \"$1\"\n", ExecutableMode);
+        machine.Write("/down", "#!/bin/sh\nexec ip address delete \"$2/24\" dev \"$1\"\n", ExecutableMode);
     }
 
-    public override string Boot(TestBed bed, Machine machine) =>
+    public override string GetBootScript(TestBed bed, Machine machine) =>
         $"ucarp --interface=l0 --srcip=\"$3\" --vhid=1 --pass=bench --addr={bed.Addresses[0]} --shutdown {(machine.Host == 1 ? "--preempt" : "--advskew=100")} "
         + $"--upscript='{machine.Folder}/up' --downscript='{machine.Folder}/down' >> /var/log/ucarp.log 2>&1 &";
 
-    public override bool IsSettled(TestBed bed, Machine owner) => owner.Host == 1 && bed.Machines.All(machine => Daemon(machine).Count > 0);
+    public override bool IsSettled(TestBed bed, Machine owner) => owner.Host == 1 && bed.Machines.All(machine => GetDaemonProcesses(machine).Count > 0);
 
     public override void Move(TestBed bed, Machine owner) => Stop(owner);
 }

@@ -5,5 +5,5 @@ namespace Membership.Bench.Addresses;
 /// <summary>Converts durations to <see cref="Stopwatch"/> ticks.</summary>
 internal static class Clock
 {
-    public static long Ticks(TimeSpan time) => (long)(time.TotalSeconds * Stopwatch.Frequency);
+    public static long ToStopwatchTicks(TimeSpan time) => (long)(time.TotalSeconds * Stopwatch.Frequency);
 }

@@ -5,7 +5,7 @@ using System.Net.Sockets;
 namespace Membership.Bench.Addresses;
 
 /// <summary>A link-layer socket address for sending raw Ethernet frames through a network interface. See packet(7).</summary>
-internal sealed class LinkEndPoint(int card, ushort protocol) : EndPoint
+internal sealed class LinkEndPoint(int interfaceIndex, ushort protocol) : EndPoint
 {
     private const int Bytes = 20;
 
@@ -19,7 +19,7 @@ internal sealed class LinkEndPoint(int card, ushort protocol) : EndPoint
         var address = new SocketAddress(AddressFamily.Packet, Bytes);
         var fields = address.Buffer.Span;
         BinaryPrimitives.WriteUInt16BigEndian(fields[2..], protocol);
-        BinaryPrimitives.WriteInt32LittleEndian(fields[4..], card);
+        BinaryPrimitives.WriteInt32LittleEndian(fields[4..], interfaceIndex);
         return address;
     }
 }

@@ -7,7 +7,7 @@ namespace Membership.Bench.Addresses;
 internal static partial class Priority
 {
     /// <summary>Raises the scheduling priority of the calling thread.</summary>
-    public static void PreferThisThread()
+    public static void RaiseForCurrentThread()
     {
         const int Process = 0, ThisThread = 0, Nice = -15;
         if (setpriority(Process, ThisThread, Nice) != 0) throw new Win32Exception(Marshal.GetLastPInvokeError(), "cannot raise the priority of a thread");

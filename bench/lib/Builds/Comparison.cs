@@ -7,13 +7,13 @@ namespace Membership.Bench.Builds;
 internal sealed class Comparison(int rounds)
 {
     /// <summary>The default number of rounds. When a build is compared with itself, 11 rounds falsely report one row in 500 as slower, and 5 rounds one in 25.</summary>
-    public const int RoundsByDefault = 11;
+    public const int DefaultRounds = 11;
 
-    private readonly List<Measure> _rows = [];
-    private readonly Dictionary<(Measure Row, int Round, Series Series), double> _values = [];
+    private readonly List<BenchmarkMetric> _rows = [];
+    private readonly Dictionary<(BenchmarkMetric Row, int Round, Series Series), double> _values = [];
 
     /// <summary>Records one result. Callers skip this call for a measurement that failed.</summary>
-    public void Add(Measure row, int round, Series series, double value)
+    public void Add(BenchmarkMetric row, int round, Series series, double value)
     {
         if (!_rows.Contains(row)) _rows.Add(row);
         _values[(row, round, series)] = value;
@@ -24,33 +24,33 @@ internal sealed class Comparison(int rounds)
     {
         output.WriteLine("| | before, A | before, B | now | now : before | spread | |");
         output.WriteLine("| --- | --- | --- | --- | --- | --- | --- |");
-        var isWell = _rows.Count > 0;
+        var allPassed = _rows.Count > 0;
         foreach (var row in _rows)
         {
-            var complete = Complete(row);
-            var judgement = 2 * complete.Count >= rounds ? Judgement.Of(row, complete) : null;
-            output.WriteLine(judgement is null ? $"| {row.Name} | | | | | | measured in {complete.Count} of {rounds} rounds |" : Line(row, complete, judgement));
-            isWell &= judgement is { IsSlower: false };
+            var complete = GetCompleteRounds(row);
+            var result = 2 * complete.Count >= rounds ? RegressionCheck.Evaluate(row, complete) : null;
+            output.WriteLine(result is null ? $"| {row.Name} | | | | | | measured in {complete.Count} of {rounds} rounds |" : FormatRow(row, complete, result));
+            allPassed &= result is { IsSlower: false };
         }
 
-        return isWell ? 0 : 1;
+        return allPassed ? 0 : 1;
     }
 
     /// <summary>Returns the rounds in which all three series were measured for a metric.</summary>
-    private List<Measured> Complete(Measure row)
+    private List<RoundValues> GetCompleteRounds(BenchmarkMetric row)
     {
-        List<Measured> complete = [];
+        List<RoundValues> complete = [];
         for (var round = 0; round < rounds; round++)
             if (_values.TryGetValue((row, round, Series.BeforeA), out var a) && _values.TryGetValue((row, round, Series.BeforeB), out var b) && _values.TryGetValue((row, round, Series.Now), out var now))
-                complete.Add(new Measured(a, b, now));
+                complete.Add(new RoundValues(a, b, now));
         return complete;
     }
 
-    private static string Line(Measure row, List<Measured> complete, Judgement judgement)
+    private static string FormatRow(BenchmarkMetric row, List<RoundValues> complete, RegressionCheck result)
     {
-        var medians = new Func<Measured, double>[] { round => round.BeforeA, round => round.BeforeB, round => round.Now }.Select(of => Text(Judgement.Median(complete.Select(of))));
-        return string.Create(CultureInfo.InvariantCulture, $"| {row.Name} | {string.Join(" | ", medians)} | {judgement.Ratio:0.00} | {judgement.Spread:0.00} | {(judgement.IsSlower ? "slower" : "not slower")} |");
+        var medians = new Func<RoundValues, double>[] { round => round.BeforeA, round => round.BeforeB, round => round.Now }.Select(selector => FormatValue(RegressionCheck.Median(complete.Select(selector))));
+        return string.Create(CultureInfo.InvariantCulture, $"| {row.Name} | {string.Join(" | ", medians)} | {result.Ratio:0.00} | {result.Spread:0.00} | {(result.IsSlower ? "slower" : "not slower")} |");
     }
 
-    private static string Text(double value) => value.ToString(value >= 100 ? "0" : value >= 10 ? "0.0" : "0.000", CultureInfo.InvariantCulture);
+    private static string FormatValue(double value) => value.ToString(value >= 100 ? "0" : value >= 10 ? "0.0" : "0.000", CultureInfo.InvariantCulture);
 }

@@ -9,10 +9,10 @@ internal enum Series
 }
 
 /// <summary>Determines the order in which the series run within a round.</summary>
-internal static class Turns
+internal static class SeriesOrder
 {
-    private static readonly Series[] First = [Series.BeforeA, Series.Now, Series.BeforeB];
+    private static readonly Series[] FirstRoundOrder = [Series.BeforeA, Series.Now, Series.BeforeB];
 
     /// <summary>Returns the order for a zero-based round. Each series runs first, second and last equally often, so that none benefits from running after a pause.</summary>
-    public static IEnumerable<Series> Of(int round) => First.Select((_, turn) => First[(turn + round) % First.Length]);
+    public static IEnumerable<Series> ForRound(int round) => FirstRoundOrder.Select((_, turn) => FirstRoundOrder[(turn + round) % FirstRoundOrder.Length]);
 }

@@ -8,11 +8,11 @@ namespace Membership.Exploration.Cluster;
 /// <summary>A cluster scenario for the schedule explorer: its initial state, the faults and actions that may occur, and the safety and liveness properties to check.</summary>
 public sealed class ClusterSuite
 {
-    private readonly Action<Play> _script;
-    private readonly Template _template;
-    private readonly ConditionalWeakTable<Thread, Snapshot<Start>> _beginnings = [];
+    private readonly Action<ClusterRun> _script;
+    private readonly ClusterTemplate _template;
+    private readonly ConditionalWeakTable<Thread, Snapshot<InitialState>> _initialStates = [];
 
-    internal ClusterSuite(string name, string safety, string liveness, Template template, Action<Play> script)
+    internal ClusterSuite(string name, string safety, string liveness, ClusterTemplate template, Action<ClusterRun> script)
     {
         (Name, Safety, Liveness, _template, _script) = (name, safety, liveness, template, script);
     }
@@ -27,18 +27,18 @@ public sealed class ClusterSuite
     public string Liveness { get; }
 
     /// <summary>This suite in the form that the runner executes.</summary>
-    public Suite AsSuite => new() { Name = Name, Promise = $"{Safety}. Eventually: {Liveness}.", Explore = exploration => Run(exploration) };
+    public Suite AsSuite => new() { Name = Name, CheckedProperty = $"{Safety}. Eventually: {Liveness}.", Explore = exploration => Run(exploration) };
 
     /// <summary>The initial state that the current thread copies for each iteration.</summary>
-    internal Snapshot<Start> Beginning => _beginnings.GetValue(Thread.CurrentThread, _ => _template.Build());
+    internal Snapshot<InitialState> InitialSnapshot => _initialStates.GetValue(Thread.CurrentThread, _ => _template.Build());
 
     /// <param name="distort">Falsifies what the simulation reports, so that tests can verify that the checks detect a violation.</param>
-    internal Play Run(IExploration exploration, Action<World>? distort = null)
+    internal ClusterRun Run(IExploration exploration, Action<World>? distort = null)
     {
-        var play = new Play(exploration, Beginning.Copy());
-        distort?.Invoke(play.World);
-        _script(play);
-        return play;
+        var run = new ClusterRun(exploration, InitialSnapshot.Copy());
+        distort?.Invoke(run.World);
+        _script(run);
+        return run;
     }
 
     public override string ToString() => Name;

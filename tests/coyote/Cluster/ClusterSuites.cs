@@ -4,11 +4,11 @@ using Membership.Explorer;
 namespace Membership.Exploration.Cluster;
 
 /// <summary>Lists all suites that explore clusters of complete nodes.</summary>
-public sealed class ClusterSuites : ISuites
+public sealed class ClusterSuites : ISuiteProvider
 {
     /// <inheritdoc/>
     public IEnumerable<Suite> All => Suites.Select(suite => suite.AsSuite);
 
     internal static IReadOnlyList<ClusterSuite> Suites { get; } =
-        [.. Formation.All, .. Losses.All, .. Crashes.All, .. Partitions.All, .. SplitBrain.All, .. Files.All, .. Witnesses.All, .. Restarts.All, .. Clients.All, .. Owners.All, .. Locks.All];
+        [.. FormationSuites.All, .. MessageLossSuites.All, .. CrashSuites.All, .. PartitionSuites.All, .. SplitBrainSuites.All, .. ConfigurationChangeSuites.All, .. WitnessSuites.All, .. RestartSuites.All, .. ClientSuites.All, .. ResourceOwnershipSuites.All, .. LockSuites.All];
 }

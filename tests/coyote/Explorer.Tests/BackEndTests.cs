@@ -3,26 +3,26 @@ namespace Membership.Explorer.Tests;
 /// <summary>Tests that every explorer back end must pass, with the same models.</summary>
 public class BackEndTests
 {
-    public static TheoryData<string> Names => [.. Explorers.All.Select(explorer => explorer.Name)];
+    public static TheoryData<string> ExplorerNames => [.. Explorers.All.Select(explorer => explorer.Name)];
 
     [Theory]
-    [MemberData(nameof(Names))]
-    public void A_lost_update_is_found_replayed_and_shrunk(string name)
+    [MemberData(nameof(ExplorerNames))]
+    public void Lost_update_is_found_replayed_and_shrunk(string name)
     {
-        var explorer = Called(name);
-        var failure = Assert.Single(explorer.Run(Models.LostUpdate(2, observes: true), new ExploreOptions { Iterations = 100 }).Failures);
+        var explorer = GetExplorer(name);
+        var failure = Assert.Single(explorer.Run(Models.LostUpdate(2, reportsStates: true), new ExploreOptions { Iterations = 100 }).Failures);
 
         Assert.StartsWith("an update was lost", failure.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("does not reproduce this failure", failure.Details, StringComparison.Ordinal);
         Assert.Equal("s1", failure.Shrunk?.ToString());
-        Assert.Equal(failure.Identity, explorer.Replay(Models.LostUpdate(2, observes: true), failure.Trace, new ExploreOptions()).Failure?.Identity);
+        Assert.Equal(failure.Identity, explorer.Replay(Models.LostUpdate(2, reportsStates: true), failure.Trace, new ExploreOptions()).Failure?.Identity);
     }
 
     [Theory]
-    [MemberData(nameof(Names))]
-    public void A_sound_model_passes_and_its_schedules_and_states_are_counted(string name)
+    [MemberData(nameof(ExplorerNames))]
+    public void Correct_model_passes_and_its_schedules_and_states_are_counted(string name)
     {
-        var result = Called(name).Run(Models.Grid(2, 3, observes: true), new ExploreOptions { Iterations = 1_000, Strategies = [new StrategyChoice(StrategyKind.Random)] });
+        var result = GetExplorer(name).Run(Models.IndependentActors(2, 3, reportsStates: true), new ExploreOptions { Iterations = 1_000, Strategies = [new StrategyChoice(StrategyKind.Random)] });
 
         Assert.Empty(result.Failures);
         Assert.Equal(1_000, result.Iterations);
@@ -31,41 +31,41 @@ public class BackEndTests
     }
 
     [Theory]
-    [MemberData(nameof(Names))]
-    public void An_answer_that_never_comes_is_found_and_one_that_comes_is_not(string name)
+    [MemberData(nameof(ExplorerNames))]
+    public void Liveness_failure_is_reported_only_if_the_response_never_arrives(string name)
     {
         var options = new ExploreOptions { Iterations = 200, StepsMax = 200, LivenessSteps = 300 };
 
-        var failure = Assert.Single(Called(name).Run(Models.Request(hasBug: true), options).Failures);
+        var failure = Assert.Single(GetExplorer(name).Run(Models.RequestResponse(hasBug: true), options).Failures);
 
         Assert.Equal("liveness monitor \"answer\" stayed hot for 300 fair steps", failure.Message);
         Assert.DoesNotContain("does not reproduce this failure", failure.Details, StringComparison.Ordinal);
         Assert.Equal("s0 r", failure.Shrunk?.ToString());
-        Assert.Empty(Called(name).Run(Models.Request(hasBug: false), options).Failures);
+        Assert.Empty(GetExplorer(name).Run(Models.RequestResponse(hasBug: false), options).Failures);
     }
 
     [Theory]
-    [MemberData(nameof(Names))]
-    public void Priorities_reach_what_a_random_walk_does_not(string name)
+    [MemberData(nameof(ExplorerNames))]
+    public void Pct_reaches_a_rare_schedule_of_depth_three(string name)
     {
         var hits = 0;
-        Called(name).Run(Models.DepthThree(() => hits++), new ExploreOptions { Iterations = 2_000, CheckEvery = 0, Strategies = [new StrategyChoice(StrategyKind.Pct, 3)] });
+        GetExplorer(name).Run(Models.BugOfDepthThree(() => hits++), new ExploreOptions { Iterations = 2_000, DeterminismCheckInterval = 0, Strategies = [new StrategyChoice(StrategyKind.Pct, 3)] });
 
         Assert.InRange(hits, 1, 200);
     }
 
     [Theory]
-    [MemberData(nameof(Names))]
-    public void What_is_thrown_is_found_and_with_all_failures_the_run_goes_on(string name)
+    [MemberData(nameof(ExplorerNames))]
+    public void Exploration_collects_exceptions_and_assertion_failures_when_it_does_not_stop_early(string name)
     {
         static void Test(IExploration exploration)
         {
-            var drawn = exploration.NextInteger(8);
-            if (drawn == 3) throw new InvalidOperationException("three {0}");
-            exploration.Assert(drawn != 5, "five");
+            var value = exploration.NextInteger(8);
+            if (value == 3) throw new InvalidOperationException("three {0}");
+            exploration.Assert(value != 5, "five");
         }
 
-        var result = Called(name).Run(Test, new ExploreOptions { Iterations = 200, StopAtFailure = false });
+        var result = GetExplorer(name).Run(Test, new ExploreOptions { Iterations = 200, StopAtFailure = false });
 
         Assert.Equal(200, result.Iterations);
         Assert.Equal(["InvalidOperationException: three {}", "five"], result.Failures.Select(failure => failure.Identity).Order(StringComparer.Ordinal));
@@ -73,21 +73,21 @@ public class BackEndTests
 
     /// <summary>Coyote checks once per wall-clock second whether an iteration has taken a step. That check must not end an iteration that is merely slow.</summary>
     [Theory]
-    [MemberData(nameof(Names))]
-    public void A_machine_that_stands_still_for_seconds_ends_no_iteration(string name)
+    [MemberData(nameof(ExplorerNames))]
+    public void Iteration_completes_even_if_its_thread_stalls_for_seconds(string name)
     {
-        var ended = 0;
-        var result = Called(name).Run(exploration =>
+        var completed = 0;
+        var result = GetExplorer(name).Run(exploration =>
         {
             exploration.NextBoolean();
             Thread.Sleep(TimeSpan.FromSeconds(2.5));
             exploration.NextBoolean();
-            ended++;
-        }, new ExploreOptions { Iterations = 1, CheckEvery = 0, ExpectedChoices = 2, Jobs = 1 });
+            completed++;
+        }, new ExploreOptions { Iterations = 1, DeterminismCheckInterval = 0, ExpectedChoices = 2, Jobs = 1 });
 
         Assert.Empty(result.Failures);
-        Assert.Equal((1, 1), (result.Iterations, ended));
+        Assert.Equal((1, 1), (result.Iterations, completed));
     }
 
-    private static IExplorer Called(string name) => Explorers.All.Single(explorer => explorer.Name == name);
+    private static IExplorer GetExplorer(string name) => Explorers.All.Single(explorer => explorer.Name == name);
 }

@@ -11,9 +11,9 @@ public class LivenessTests
     [InlineData("pos")]
     [InlineData("delay2")]
     [InlineData("coverage")]
-    public void What_never_happens_is_found_by_every_strategy(string strategy)
+    public void Every_strategy_finds_a_liveness_violation(string strategy)
     {
-        var failure = Assert.Single(Explorer.Run(Models.Request(hasBug: true), With(strategy)).Failures);
+        var failure = Assert.Single(Explorer.Run(Models.RequestResponse(hasBug: true), CreateOptions(strategy)).Failures);
 
         Assert.Equal(FailureKind.Liveness, failure.Kind);
         Assert.Equal("liveness monitor \"answer\" stayed hot for 300 fair steps", failure.Message);
@@ -26,25 +26,25 @@ public class LivenessTests
     [InlineData("delay2")]
     [InlineData("coverage")]
     [InlineData("dfs1")]
-    public void What_a_fair_schedule_brings_about_is_no_failure_however_unfair_the_strategy(string strategy) =>
-        Assert.Empty(Explorer.Run(Models.Request(hasBug: false), With(strategy) with { StepsMax = 600, LivenessSteps = 100 }).Failures);
+    public void Unfair_strategy_reports_no_liveness_failure_if_fair_scheduling_makes_progress(string strategy) =>
+        Assert.Empty(Explorer.Run(Models.RequestResponse(hasBug: false), CreateOptions(strategy) with { StepsMax = 600, LivenessSteps = 100 }).Failures);
 
     [Theory]
     [InlineData("pct3")]        // becomes fair at the step bound
     [InlineData("random")]      // is fair from the first step
-    public void A_trace_of_something_overdue_replays_to_the_same_step(string strategy)
+    public void Liveness_failure_replays_to_the_same_step(string strategy)
     {
-        var failure = Assert.Single(Explorer.Run(Models.Request(hasBug: true), With(strategy)).Failures);
+        var failure = Assert.Single(Explorer.Run(Models.RequestResponse(hasBug: true), CreateOptions(strategy)).Failures);
 
-        var again = Explorer.Replay(Models.Request(hasBug: true), Trace.Parse(failure.Trace.ToString()), With(strategy));
+        var replay = Explorer.Replay(Models.RequestResponse(hasBug: true), Trace.Parse(failure.Trace.ToString()), CreateOptions(strategy));
 
         Assert.NotNull(failure.Trace.FairFrom);
-        Assert.Equal(failure.Message, again.Failure?.Message);
-        Assert.Equal(failure.Step, again.Steps);
+        Assert.Equal(failure.Message, replay.Failure?.Message);
+        Assert.Equal(failure.Step, replay.Steps);
     }
 
     [Fact]
-    public void Owed_when_nothing_more_happens_is_a_failure()
+    public void Monitor_that_is_still_hot_when_the_test_returns_is_a_failure()
     {
         static void Test(IExploration exploration)
         {
@@ -52,14 +52,14 @@ public class LivenessTests
             if (exploration.NextBoolean()) exploration.Cold("reply");
         }
 
-        var failure = Assert.Single(Explorer.Run(Test, With("random")).Failures);
+        var failure = Assert.Single(Explorer.Run(Test, CreateOptions("random")).Failures);
 
         Assert.Equal("liveness monitor \"reply\" is still hot at the end of the iteration", failure.Message);
         Assert.Equal("-", failure.Shrunk?.ToString());
     }
 
     [Fact]
-    public void An_iteration_that_was_cut_off_owes_nothing_even_when_the_test_swallows_its_end()
+    public void Pruned_iteration_is_no_liveness_failure_even_if_the_test_swallows_the_end_exception()
     {
         var swallowed = 0;
         void Test(IExploration exploration)
@@ -78,12 +78,12 @@ public class LivenessTests
             }
         }
 
-        Assert.Empty(Explorer.Run(Test, With("dfs")).Failures);
+        Assert.Empty(Explorer.Run(Test, CreateOptions("dfs")).Failures);
         Assert.Equal(0, swallowed % 3);
     }
 
     [Fact]
-    public void Each_debt_is_counted_from_its_own_beginning()
+    public void Liveness_bound_counts_from_the_step_at_which_each_monitor_became_hot()
     {
         static void Test(IExploration exploration)
         {
@@ -100,10 +100,10 @@ public class LivenessTests
             exploration.Cold("odd");
         }
 
-        Explorer.Run(Test, With("random") with { StepsMax = 5_000, Iterations = 20 }).ThrowIfFailed();
-        Assert.Single(Explorer.Run(Test, With("random") with { StepsMax = 5_000, LivenessSteps = 150, Iterations = 20, ShrinkRunsMax = 0 }).Failures);
+        Explorer.Run(Test, CreateOptions("random") with { StepsMax = 5_000, Iterations = 20 }).ThrowIfFailed();
+        Assert.Single(Explorer.Run(Test, CreateOptions("random") with { StepsMax = 5_000, LivenessSteps = 150, Iterations = 20, ShrinkRunsMax = 0 }).Failures);
     }
 
-    private static ExploreOptions With(string strategies) =>
+    private static ExploreOptions CreateOptions(string strategies) =>
         new() { Strategies = StrategyChoice.Parse(strategies)!, Iterations = 400, StepsMax = 200, LivenessSteps = 300 }; // this file passes only valid strategy names
 }

@@ -4,31 +4,31 @@ namespace Membership.Explorer.Tests;
 internal static class Models
 {
     /// <summary>A model in which each of <paramref name="actors"/> independent actors takes <paramref name="steps"/> steps. It has no bug.</summary>
-    public static Action<IExploration> Grid(int actors, int steps, bool observes) => exploration =>
+    public static Action<IExploration> IndependentActors(int actors, int steps, bool reportsStates) => exploration =>
     {
         Span<int> done = stackalloc int[actors];
         Span<int> enabled = stackalloc int[actors];
-        if (observes) exploration.Observe(Hash(done));
-        for (var count = Enabled(done, steps, enabled); count > 0; count = Enabled(done, steps, enabled))
+        if (reportsStates) exploration.Observe(Hash(done));
+        for (var count = CollectEnabledActors(done, steps, enabled); count > 0; count = CollectEnabledActors(done, steps, enabled))
         {
             done[enabled[exploration.PickNext(enabled[..count])]]++;
-            if (observes) exploration.Observe(Hash(done));
+            if (reportsStates) exploration.Observe(Hash(done));
         }
     };
 
     /// <summary>A model in which each client reads a register and then writes that value plus one. Two reads before a write lose an update.</summary>
-    public static Action<IExploration> LostUpdate(int clients, bool observes) => exploration =>
+    public static Action<IExploration> LostUpdate(int clients, bool reportsStates) => exploration =>
     {
         Span<int> done = stackalloc int[clients + 1];
         Span<int> enabled = stackalloc int[clients];
         Span<int> read = stackalloc int[clients];
         ref var register = ref done[clients];
-        for (var count = Enabled(done[..clients], 2, enabled); count > 0; count = Enabled(done[..clients], 2, enabled))
+        for (var count = CollectEnabledActors(done[..clients], 2, enabled); count > 0; count = CollectEnabledActors(done[..clients], 2, enabled))
         {
             var client = enabled[exploration.PickNext(enabled[..count])];
             if (done[client]++ == 0) read[client] = register;
             else register = read[client] + 1;
-            if (observes) exploration.Observe(SplitMix.Mix(Hash(done)) ^ Hash(read));
+            if (reportsStates) exploration.Observe(SplitMix.Mix(Hash(done)) ^ Hash(read));
         }
         exploration.Assert(register == clients, $"an update was lost, the register holds {register}");
     };
@@ -36,24 +36,24 @@ internal static class Models
     /// <summary>
     /// A model of five actors with 20 steps each. Its bug needs three events in order: actor 0 takes 10 steps before actor 1 starts; actor 1 finishes before the 13th step of actor 0; actor 0 finishes while actor 2 has taken at most 10 steps.
     /// </summary>
-    public static Action<IExploration> DepthThree(Action hit) => exploration =>
+    public static Action<IExploration> BugOfDepthThree(Action onBugReached) => exploration =>
     {
         const int actors = 5, steps = 20;
         Span<int> done = stackalloc int[actors];
         Span<int> enabled = stackalloc int[actors];
         var (isAhead, isOvertaken) = (false, false);
-        for (var count = Enabled(done, steps, enabled); count > 0; count = Enabled(done, steps, enabled))
+        for (var count = CollectEnabledActors(done, steps, enabled); count > 0; count = CollectEnabledActors(done, steps, enabled))
         {
             var actor = enabled[exploration.PickNext(enabled[..count])];
             done[actor]++;
             if (actor == 1 && done[1] == 1) isAhead = done[0] >= 10;
             if (actor == 1 && done[1] == steps) isOvertaken = isAhead && done[0] <= 12;
-            if (actor == 0 && done[0] == steps && isOvertaken && done[2] <= 10) hit();
+            if (actor == 0 && done[0] == steps && isOvertaken && done[2] <= 10) onBugReached();
         }
     };
 
     /// <summary>A model with ten rounds of mostly irrelevant choices. It fails if one round chooses actor 2, a number of at least 37 and true, and a later round chooses actor 1.</summary>
-    public static void Planted(IExploration exploration)
+    public static void BugAmongIrrelevantChoices(IExploration exploration)
     {
         var isArmed = false;
         for (var round = 0; round < 10; round++)
@@ -79,22 +79,22 @@ internal static class Models
     }
 
     /// <summary>A model in which a client sends a request and a server responds when it runs, so any fair schedule produces the response. With the bug, the server loses a request that arrives before it has started.</summary>
-    public static Action<IExploration> Request(bool hasBug) => exploration =>
+    public static Action<IExploration> RequestResponse(bool hasBug) => exploration =>
     {
         int[] actors = [0, 1, 2];
-        var (hasAsked, hasStarted, isKnown) = (false, false, false);
+        var (hasSentRequest, hasStarted, serverHasRequest) = (false, false, false);
         while (true)
         {
             switch (actors[exploration.PickNext(actors)])
             {
-                case 0 when !hasAsked:
-                    hasAsked = true;
-                    isKnown = hasStarted || !hasBug;
+                case 0 when !hasSentRequest:
+                    hasSentRequest = true;
+                    serverHasRequest = hasStarted || !hasBug;
                     exploration.Hot("answer");
                     break;
                 case 1:
                     hasStarted = true;
-                    if (isKnown) exploration.Cold("answer");
+                    if (serverHasRequest) exploration.Cold("answer");
                     break;
                 default:
                     break;
@@ -102,7 +102,7 @@ internal static class Models
         }
     };
 
-    private static int Enabled(ReadOnlySpan<int> done, int steps, Span<int> enabled)
+    private static int CollectEnabledActors(ReadOnlySpan<int> done, int steps, Span<int> enabled)
     {
         var count = 0;
         for (var actor = 0; actor < done.Length; actor++)

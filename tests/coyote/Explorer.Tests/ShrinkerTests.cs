@@ -6,20 +6,20 @@ public class ShrinkerTests
     private static readonly ScheduleExplorer Explorer = new();
 
     [Fact]
-    public void A_planted_bug_shrinks_to_the_four_choices_it_needs()
+    public void Trace_with_irrelevant_choices_shrinks_to_the_four_that_trigger_the_bug()
     {
         for (var seed = 1UL; seed < 20; seed++)
         {
-            var failure = Assert.Single(Explorer.Run(Models.Planted, With("random", 20_000) with { Seed = seed * 100_000 }).Failures);
+            var failure = Assert.Single(Explorer.Run(Models.BugAmongIrrelevantChoices, CreateOptions("random", 20_000) with { Seed = seed * 100_000 }).Failures);
 
             Assert.Equal("s2 i37 b1 s1", failure.Shrunk?.ToString());
         }
     }
 
     [Fact]
-    public void A_lost_update_shrinks_to_the_one_choice_it_needs()
+    public void Lost_update_shrinks_to_a_single_choice()
     {
-        var failure = Assert.Single(Explorer.Run(Models.LostUpdate(2, observes: false), With("random", 100)).Failures);
+        var failure = Assert.Single(Explorer.Run(Models.LostUpdate(2, reportsStates: false), CreateOptions("random", 100)).Failures);
 
         Assert.Equal("s1", failure.Shrunk?.ToString());     // the second client reads, the first client reads and writes, and then the second client writes
     }
@@ -34,14 +34,14 @@ public class ShrinkerTests
             exploration.Assert(first < 5 || exploration.NextInteger(10) < 5, "the one looked for");
         }
 
-        var failures = Explorer.Run(Test, With("random", 2_000) with { StopAtFailure = false }).Failures;
+        var failures = Explorer.Run(Test, CreateOptions("random", 2_000) with { StopAtFailure = false }).Failures;
 
         Assert.Equal("i5*2", failures.Single(failure => failure.Message == "the one looked for").Shrunk?.ToString());
         Assert.Equal("-", failures.Single(failure => failure.Message == "an easy one").Shrunk?.ToString());
     }
 
     [Fact]
-    public void What_one_actor_does_is_joined()
+    public void Shrinking_groups_the_steps_of_each_actor()
     {
         static void Test(IExploration exploration)
         {
@@ -50,14 +50,14 @@ public class ShrinkerTests
             exploration.Assert(done is not [_, 3, 3], "three and three");
         }
 
-        var failure = Assert.Single(Explorer.Run(Test, With("random", 5_000)).Failures);
+        var failure = Assert.Single(Explorer.Run(Test, CreateOptions("random", 5_000)).Failures);
 
         Assert.Contains(failure.Shrunk?.ToString(), new[] { "s1*3 s2*3", "s2*3 s1*3" });
     }
 
     /// <summary>Setting only one of the two numbers to 0 makes the failure disappear, and so does changing the boolean between them.</summary>
     [Fact]
-    public void Where_no_single_change_helps_several_at_once_are_tried()
+    public void Shrinker_changes_several_choices_at_once_if_no_single_change_helps()
     {
         static void Test(IExploration exploration)
         {
@@ -69,36 +69,36 @@ public class ShrinkerTests
 
         for (var seed = 1UL; seed < 10; seed++)
         {
-            var failure = Assert.Single(Explorer.Run(Test, With("random", 100) with { Seed = seed * 1_000 }).Failures);
+            var failure = Assert.Single(Explorer.Run(Test, CreateOptions("random", 100) with { Seed = seed * 1_000 }).Failures);
 
             Assert.Equal("i0 b1", failure.Shrunk?.ToString());
         }
     }
 
     [Fact]
-    public void Shrinking_ends_with_its_budget()
+    public void Shrinking_stops_when_its_run_budget_is_used_up()
     {
-        var failure = Assert.Single(Explorer.Run(Models.Planted, With("random", 20_000) with { ShrinkRunsMax = 0 }).Failures);
-        var shrinker = new Shrinker(Models.Planted, With("random", 1) with { ShrinkRunsMax = 10 }, failure);
+        var failure = Assert.Single(Explorer.Run(Models.BugAmongIrrelevantChoices, CreateOptions("random", 20_000) with { ShrinkRunsMax = 0 }).Failures);
+        var shrinker = new Shrinker(Models.BugAmongIrrelevantChoices, CreateOptions("random", 1) with { ShrinkRunsMax = 10 }, failure);
 
-        var least = shrinker.Shrink();
+        var shrunk = shrinker.Shrink();
 
         Assert.Equal(10, shrinker.Runs);
-        Assert.Equal(failure.Identity, Explorer.Replay(Models.Planted, least, new ExploreOptions()).Failure?.Identity);
+        Assert.Equal(failure.Identity, Explorer.Replay(Models.BugAmongIrrelevantChoices, shrunk, new ExploreOptions()).Failure?.Identity);
     }
 
     [Fact]
-    public void Of_something_owed_forever_only_what_leads_there_is_left()
+    public void Liveness_failure_shrinks_to_the_prefix_that_causes_it()
     {
-        var options = With("random", 100) with { StepsMax = 1_000, LivenessSteps = 2_000 };
+        var options = CreateOptions("random", 100) with { StepsMax = 1_000, LivenessSteps = 2_000 };
 
-        var failure = Assert.Single(Explorer.Run(Models.Request(hasBug: true), options).Failures);
+        var failure = Assert.Single(Explorer.Run(Models.RequestResponse(hasBug: true), options).Failures);
 
         Assert.True(failure.Trace.Decisions.Count > 2_000, "the original run must have continued until the liveness bound was exceeded");
         Assert.Equal("s0 r", failure.Shrunk?.ToString());       // the request is sent before the server starts, and any fair random walk follows
-        Assert.Equal(failure.Identity, Explorer.Replay(Models.Request(hasBug: true), failure.Shrunk!, options).Failure?.Identity); // not null, as asserted above
+        Assert.Equal(failure.Identity, Explorer.Replay(Models.RequestResponse(hasBug: true), failure.Shrunk!, options).Failure?.Identity); // not null, as asserted above
     }
 
-    private static ExploreOptions With(string strategies, long iterations) =>
+    private static ExploreOptions CreateOptions(string strategies, long iterations) =>
         new() { Strategies = StrategyChoice.Parse(strategies)!, Iterations = iterations }; // this file passes only valid strategy names
 }

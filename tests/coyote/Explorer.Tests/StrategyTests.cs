@@ -16,7 +16,7 @@ public class StrategyTests
     [InlineData("portfolio")]
     public void Every_strategy_finds_a_lost_update(string strategy)
     {
-        var result = Explorer.Run(Models.LostUpdate(2, observes: true), With(strategy, 200));
+        var result = Explorer.Run(Models.LostUpdate(2, reportsStates: true), CreateOptions(strategy, 200));
 
         var failure = Assert.Single(result.Failures);
         Assert.StartsWith("an update was lost", failure.Message, StringComparison.Ordinal);
@@ -24,21 +24,21 @@ public class StrategyTests
     }
 
     [Fact]
-    public void Pct_finds_an_order_of_depth_three_that_a_random_walk_does_not()
+    public void Pct_finds_a_bug_of_depth_three_that_a_random_walk_misses()
     {
-        Assert.Equal(0, Hits("random", 20_000));
-        Assert.InRange(Hits("pct3", 20_000), 10, 2_000);
+        Assert.Equal(0, CountBugHits("random", 20_000));
+        Assert.InRange(CountBugHits("pct3", 20_000), 10, 2_000);
     }
 
     [Fact]
-    public void A_bug_needs_as_many_changes_as_its_depth_says() =>
-        Assert.True(Hits("pct3", 20_000) > 2 * Hits("pct1", 20_000), "pct3 must reach the bug more than twice as often as pct1, because the bug needs priority changes during the run");
+    public void Pct3_reaches_a_bug_of_depth_three_more_often_than_pct1() =>
+        Assert.True(CountBugHits("pct3", 20_000) > 2 * CountBugHits("pct1", 20_000), "pct3 must reach the bug more than twice as often as pct1, because the bug needs priority changes during the run");
 
     [Fact]
-    public void Coverage_guidance_opens_a_lock_that_random_answers_never_would()
+    public void Coverage_guidance_opens_a_combination_lock_that_a_random_walk_does_not()
     {
-        var guided = Explorer.Run(Models.CombinationLock, With("coverage", 20_000));
-        var random = Explorer.Run(Models.CombinationLock, With("random", 20_000));
+        var guided = Explorer.Run(Models.CombinationLock, CreateOptions("coverage", 20_000));
+        var random = Explorer.Run(Models.CombinationLock, CreateOptions("random", 20_000));
 
         Assert.Single(guided.Failures);
         Assert.Empty(random.Failures);
@@ -51,7 +51,7 @@ public class StrategyTests
     [Theory]
     [InlineData(0, 0, 0, 3000)]
     [InlineData(0, 1, 2, 4000)]
-    public void Partial_order_sampling_draws_anew_only_where_events_race(int first, int second, int newcomer, int expected)
+    public void Partial_order_sampling_assigns_new_ranks_only_to_racing_events(int first, int second, int newcomer, int expected)
     {
         var overtaken = 0;
         void Test(IExploration exploration)
@@ -61,13 +61,13 @@ public class StrategyTests
             if (exploration.PickNext([10 + left, 12], [left == 0 ? first : second, newcomer]) == 1) overtaken++;
         }
 
-        Explorer.Run(Test, With("pos", 6_000) with { CheckEvery = 0 });
+        Explorer.Run(Test, CreateOptions("pos", 6_000) with { DeterminismCheckInterval = 0 });
 
         Assert.InRange(overtaken, expected - 200, expected + 200);
     }
 
     [Fact]
-    public void Delay_bounding_without_delays_left_runs_the_first_enabled()
+    public void Delay_bounding_runs_the_first_enabled_actor_except_at_a_delay()
     {
         var schedules = new HashSet<string>();
         void Test(IExploration exploration)
@@ -84,47 +84,47 @@ public class StrategyTests
             schedules.Add(schedule);
         }
 
-        Explorer.Run(Test, With("delay1", 500) with { CheckEvery = 0, ExpectedChoices = 6 });
+        Explorer.Run(Test, CreateOptions("delay1", 500) with { DeterminismCheckInterval = 0, ExpectedChoices = 6 });
 
         Assert.Equal(["000111", "001110", "011100", "111000"], schedules.Order(StringComparer.Ordinal));
     }
 
     [Fact]
-    public void An_iteration_runs_alone_from_its_seed()
+    public void Single_iteration_can_be_repeated_from_its_seed()
     {
-        var found = Assert.Single(Explorer.Run(Models.Planted, With("pct3,pos,random,delay4", 5_000)).Failures);
+        var found = Assert.Single(Explorer.Run(Models.BugAmongIrrelevantChoices, CreateOptions("pct3,pos,random,delay4", 5_000)).Failures);
 
-        var alone = Assert.Single(Explorer.Run(Models.Planted, With("pct3,pos,random,delay4", 1) with { Seed = found.Seed }).Failures);
+        var alone = Assert.Single(Explorer.Run(Models.BugAmongIrrelevantChoices, CreateOptions("pct3,pos,random,delay4", 1) with { Seed = found.Seed }).Failures);
 
         Assert.Equal(found.Trace.ToString(), alone.Trace.ToString());
         Assert.Equal(found.Strategy, alone.Strategy);
     }
 
     [Fact]
-    public void The_same_seed_gives_the_same_run_and_another_seed_another()
+    public void Same_seed_gives_the_same_exploration_and_a_different_seed_does_not()
     {
-        static string All(ulong seed)
+        static string ExploreAndSummarize(ulong seed)
         {
             var traces = new List<string>();
             void Test(IExploration exploration)
             {
-                Models.Grid(3, 5, observes: true)(exploration);
+                Models.IndependentActors(3, 5, reportsStates: true)(exploration);
                 traces.Add($"{exploration.NextInteger(1000)}");
             }
 
-            var result = Explorer.Run(Test, With("portfolio", 300) with { Seed = seed });
+            var result = Explorer.Run(Test, CreateOptions("portfolio", 300) with { Seed = seed });
             return $"{string.Join(' ', traces)} {result.DistinctSchedules} {result.DistinctStates}";
         }
 
-        Assert.Equal(All(7), All(7));
-        Assert.NotEqual(All(7), All(1007));
+        Assert.Equal(ExploreAndSummarize(7), ExploreAndSummarize(7));
+        Assert.NotEqual(ExploreAndSummarize(7), ExploreAndSummarize(1007));
     }
 
     [Fact]
-    public void Threads_share_the_seeds_and_miss_none()
+    public void Four_threads_cover_as_many_schedules_and_states_as_one()
     {
-        var one = Explorer.Run(Models.Grid(3, 4, observes: true), With("random,pct3,pos", 3_000));
-        var four = Explorer.Run(Models.Grid(3, 4, observes: true), With("random,pct3,pos", 3_000) with { Jobs = 4 });
+        var one = Explorer.Run(Models.IndependentActors(3, 4, reportsStates: true), CreateOptions("random,pct3,pos", 3_000));
+        var four = Explorer.Run(Models.IndependentActors(3, 4, reportsStates: true), CreateOptions("random,pct3,pos", 3_000) with { Jobs = 4 });
 
         Assert.Equal(one.Iterations, four.Iterations);
         Assert.Equal(one.DistinctSchedules, four.DistinctSchedules);
@@ -135,7 +135,7 @@ public class StrategyTests
     [InlineData("pct3", 2, 3)]
     [InlineData("random", 1, 0)]
     [InlineData("portfolio", 8, 0)]
-    public void Names_of_strategies_are_read(string names, int count, int depth)
+    public void Strategy_names_are_parsed(string names, int count, int depth)
     {
         var choices = StrategyChoice.Parse(names + (count == 2 ? ",dfs" : ""));
 
@@ -150,15 +150,15 @@ public class StrategyTests
     [InlineData("random3")]
     [InlineData("pct0")]
     [InlineData("pct3,x")]
-    public void Unknown_names_of_strategies_are_refused(string names) => Assert.Null(StrategyChoice.Parse(names));
+    public void Unknown_strategy_names_are_rejected(string names) => Assert.Null(StrategyChoice.Parse(names));
 
-    private static int Hits(string strategy, int iterations)
+    private static int CountBugHits(string strategy, int iterations)
     {
         var hits = 0;
-        Explorer.Run(Models.DepthThree(() => hits++), With(strategy, iterations) with { CheckEvery = 0 });
+        Explorer.Run(Models.BugOfDepthThree(() => hits++), CreateOptions(strategy, iterations) with { DeterminismCheckInterval = 0 });
         return hits;
     }
 
-    private static ExploreOptions With(string strategies, long iterations) =>
+    private static ExploreOptions CreateOptions(string strategies, long iterations) =>
         new() { Strategies = StrategyChoice.Parse(strategies)!, Iterations = iterations }; // this file passes only valid strategy names
 }

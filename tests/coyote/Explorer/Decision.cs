@@ -16,11 +16,11 @@ public enum ChoiceKind : byte
 /// <summary>One recorded choice of an iteration. A choice with only one option is not recorded.</summary>
 /// <param name="Kind">The kind of choice.</param>
 /// <param name="Value">The chosen option: an index for a schedule choice, 0 or 1 for a boolean, or the integer.</param>
-/// <param name="Offered">The number of options, or 0 if unknown, as in a trace that was parsed from text.</param>
+/// <param name="OptionCount">The number of options, or 0 if unknown, as in a trace that was parsed from text.</param>
 /// <param name="Actor">For a schedule choice, the id of the chosen actor or event.</param>
-/// <param name="Place">For a schedule choice, the location (such as a node or link) of the chosen event. An actor's location is its id.</param>
-public readonly record struct Decision(ChoiceKind Kind, int Value, int Offered = 0, int Actor = 0, int Place = 0)
+/// <param name="Location">For a schedule choice, the location (such as a node or link) of the chosen event. An actor's location is its id.</param>
+public readonly record struct Decision(ChoiceKind Kind, int Value, int OptionCount = 0, int Actor = 0, int Location = 0)
 {
     /// <summary>Returns a decision of the same kind with a different value and an unknown actor.</summary>
-    public Decision With(int value) => new(Kind, value);
+    public Decision WithValue(int value) => new(Kind, value);
 }

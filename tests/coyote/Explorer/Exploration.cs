@@ -12,14 +12,14 @@ internal sealed class IterationEndedException : Exception
 internal sealed class Exploration : IExploration
 {
     /// <summary>While a liveness monitor is hot, an iteration may exceed its step bound by at most this multiple of the liveness bound.</summary>
-    private const int LivenessRounds = 4;
+    private const int LivenessOverrunFactor = 4;
 
-    private readonly IterationEndedException _ended = new();
-    private readonly Monitors _monitors = new();
+    private readonly IterationEndedException _endedException = new();
+    private readonly LivenessMonitors _monitors = new();
     private readonly HashTable? _states;
     private readonly int _stepsMax;
     private readonly int _livenessSteps;
-    private readonly long _stepsLast;
+    private readonly long _hardStepLimit;
     private Strategy _strategy = new RandomWalk();
     private int _fairSteps;
     private bool _isOver;
@@ -32,15 +32,15 @@ internal sealed class Exploration : IExploration
         _states = states;
         _stepsMax = stepsMax;
         _livenessSteps = livenessSteps;
-        _stepsLast = stepsMax + (LivenessRounds * (long)livenessSteps);
+        _hardStepLimit = stepsMax + (LivenessOverrunFactor * (long)livenessSteps);
     }
 
     public IterationOutcome Outcome { get; } = new();
 
     /// <summary>Receives each line that the test logs.</summary>
-    public Action<string>? Listener { get; set; }
+    public Action<string>? LogSink { get; set; }
 
-    public bool IsTold => Listener is not null;
+    public bool IsLogging => LogSink is not null;
 
     /// <summary>Runs one iteration of the test. An exception from the test is recorded as the iteration's failure.</summary>
     public IterationOutcome Run(Action<IExploration> test, Strategy strategy, ulong seed)
@@ -54,7 +54,7 @@ internal sealed class Exploration : IExploration
         try
         {
             test(this);
-            if (_monitors.Owed > 0 && !_isOver) FailAtEnd();
+            if (_monitors.HotCount > 0 && !_isOver) FailWithHotMonitor();
         }
         catch (IterationEndedException ended)
         {
@@ -66,22 +66,22 @@ internal sealed class Exploration : IExploration
             Outcome.Details = thrown.ToString();
         }
         strategy.End(Outcome);
-        if (strategy.Contradiction is { } words) Outcome.Fail(FailureKind.Nondeterminism, Nondeterminism.Say(words), Nondeterminism.Identity);
+        if (strategy.NondeterminismEvidence is { } description) Outcome.Fail(FailureKind.Nondeterminism, Nondeterminism.FormatMessage(description), Nondeterminism.Identity);
         return Outcome;
     }
 
     public int PickNext(ReadOnlySpan<int> enabledActors) => Pick(enabledActors, []);
 
-    public int PickNext(ReadOnlySpan<int> enabledEvents, ReadOnlySpan<int> places)
+    public int PickNext(ReadOnlySpan<int> enabledEvents, ReadOnlySpan<int> locations)
     {
-        if (enabledEvents.Length != places.Length) throw new ArgumentException($"got {enabledEvents.Length} events and {places.Length} locations; each event needs exactly one location", nameof(places));
-        return Pick(enabledEvents, places);
+        if (enabledEvents.Length != locations.Length) throw new ArgumentException($"got {enabledEvents.Length} events and {locations.Length} locations; each event needs exactly one location", nameof(locations));
+        return Pick(enabledEvents, locations);
     }
 
     public bool NextBoolean()
     {
-        GoOnAfterData();
-        var value = _strategy.Boolean();
+        CheckBeforeDataChoice();
+        var value = _strategy.ChooseBoolean();
         Outcome.Add(ChoiceKind.Boolean, value ? 1 : 0, 2, 0, 0);
         return value;
     }
@@ -89,23 +89,23 @@ internal sealed class Exploration : IExploration
     public int NextInteger(int exclusiveMax)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(exclusiveMax);
-        GoOnAfterData();
+        CheckBeforeDataChoice();
         if (exclusiveMax == 1) return 0;
-        var value = _strategy.Integer(exclusiveMax);
+        var value = _strategy.ChooseInteger(exclusiveMax);
         Outcome.Add(ChoiceKind.Integer, value, exclusiveMax, 0, 0);
         return value;
     }
 
     public void Observe(ulong stateHash)
     {
-        if (_isOver) throw _ended;
+        if (_isOver) throw _endedException;
         if (_states is not null && _states.Add(stateHash))
         {
             Outcome.NewStates++;
-            Outcome.ChoicesToNews = Outcome.Choices;
+            Outcome.ChoicesToLastNewState = Outcome.Choices;
         }
-        Outcome.StatesPath = SplitMix.Mix(Outcome.StatesPath ^ stateHash);
-        if (_strategy.GoesOnFrom(stateHash ^ _monitors.Fingerprint, _stepsMax - Outcome.Steps)) return;
+        Outcome.StateSequenceHash = SplitMix.Mix(Outcome.StateSequenceHash ^ stateHash);
+        if (_strategy.ShouldContinueFrom(stateHash ^ _monitors.Fingerprint, _stepsMax - Outcome.Steps)) return;
         Outcome.IsPruned = true;
         throw End();
     }
@@ -121,30 +121,30 @@ internal sealed class Exploration : IExploration
 
     public void Cold(string monitor) => _monitors.Cold(monitor);
 
-    public void Tell(string line) => Listener?.Invoke(line);
+    public void Log(string line) => LogSink?.Invoke(line);
 
     /// <summary>Marks the iteration as ended and returns the exception to throw. If the test swallows the exception, every later choice throws it again.</summary>
     private IterationEndedException End()
     {
         _isOver = true;
-        return _ended;
+        return _endedException;
     }
 
-    private int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> places)
+    private int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> locations)
     {
         if (ids.IsEmpty) throw new ArgumentException("no actor is enabled: the test must return or advance its virtual time instead of calling PickNext", nameof(ids));
-        if (_isOver) throw _ended;
-        if (Outcome.Steps >= _stepsMax) GoOnOnlyForDebts();
+        if (_isOver) throw _endedException;
+        if (Outcome.Steps >= _stepsMax) EndUnlessMonitorIsHot();
         var index = 0;
         if (ids.Length == 1)
         {
-            _strategy.Forced(ids[0], places.IsEmpty);
+            _strategy.OnForcedStep(ids[0], locations.IsEmpty);
         }
         else
         {
-            index = _strategy.Pick(ids, places);
-            Outcome.Add(ChoiceKind.Schedule, index, ids.Length, ids[index], places.IsEmpty ? ids[index] : places[index]);
-            if (Outcome.Choices >= Trace.DecisionsMax) TooMany();
+            index = _strategy.Pick(ids, locations);
+            Outcome.Add(ChoiceKind.Schedule, index, ids.Length, ids[index], locations.IsEmpty ? ids[index] : locations[index]);
+            if (Outcome.Choices >= Trace.DecisionsMax) FailWithTooManyChoices();
         }
         if (_strategy.IsFair) CountFairStep();
         Outcome.Steps++;
@@ -155,32 +155,32 @@ internal sealed class Exploration : IExploration
     {
         if (_fairSteps == 0) Outcome.FairFrom = Outcome.Steps;
         _fairSteps++;
-        if (_monitors.Owed == 0 || _fairSteps - _monitors.OldestSince < _livenessSteps) return;
-        var monitor = _monitors.Oldest();
+        if (_monitors.HotCount == 0 || _fairSteps - _monitors.OldestHotSince < _livenessSteps) return;
+        var monitor = _monitors.FindOldestHot();
         Outcome.Fail(FailureKind.Liveness, $"liveness monitor \"{monitor}\" stayed hot for {_livenessSteps} fair steps", $"hot monitor: {monitor}");
         throw End();
     }
 
-    private void FailAtEnd()
+    private void FailWithHotMonitor()
     {
-        var monitor = _monitors.Oldest();
+        var monitor = _monitors.FindOldestHot();
         Outcome.Fail(FailureKind.Liveness, $"liveness monitor \"{monitor}\" is still hot at the end of the iteration", $"hot monitor: {monitor}");
     }
 
-    private void GoOnOnlyForDebts()
+    private void EndUnlessMonitorIsHot()
     {
-        if (_monitors.Owed > 0 && Outcome.Steps < _stepsLast && (_strategy.IsFair || _strategy.TurnFair())) return;
+        if (_monitors.HotCount > 0 && Outcome.Steps < _hardStepLimit && (_strategy.IsFair || _strategy.TrySwitchToFair())) return;
         Outcome.IsCutOff = true;
         throw End();
     }
 
-    private void GoOnAfterData()
+    private void CheckBeforeDataChoice()
     {
-        if (_isOver) throw _ended;
-        if (Outcome.Choices >= Trace.DecisionsMax) TooMany();
+        if (_isOver) throw _endedException;
+        if (Outcome.Choices >= Trace.DecisionsMax) FailWithTooManyChoices();
     }
 
-    private void TooMany()
+    private void FailWithTooManyChoices()
     {
         Outcome.Fail(FailureKind.Assertion, $"the iteration made more than {Trace.DecisionsMax} choices and did not end", "the iteration did not end");
         throw End();

@@ -37,7 +37,7 @@ public sealed record ExploreOptions
     public TimeSpan ShrinkTimeMax { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>The interval of the determinism check: the first and every n-th iteration run twice with the same choices. 0 disables the check.</summary>
-    public int CheckEvery { get; init; } = 1024;
+    public int DeterminismCheckInterval { get; init; } = 1024;
 
     /// <summary>The expected number of schedule choices with more than one option per iteration, for PCT and delay bounding. If 0, a few random walks estimate it.</summary>
     public int ExpectedChoices { get; init; }

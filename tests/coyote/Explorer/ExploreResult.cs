@@ -12,7 +12,7 @@ namespace Membership.Explorer;
 /// <param name="NewSchedules">The number of those iterations whose schedule had not run before on the same thread.</param>
 /// <param name="NewStates">The number of states that this strategy was the first to reach on its thread.</param>
 /// <param name="Found">The identities of the failures that this strategy found first.</param>
-public sealed record StrategyShare(string Strategy, long Iterations, long Steps, long NewSchedules, long NewStates, IReadOnlyList<string> Found);
+public sealed record StrategyStatistics(string Strategy, long Iterations, long Steps, long NewSchedules, long NewStates, IReadOnlyList<string> Found);
 
 /// <summary>Describes how much of the state space a depth-first search covered.</summary>
 /// <param name="IsComplete">Every schedule and every data choice has been explored; no bound cut anything off.</param>
@@ -21,7 +21,7 @@ public sealed record StrategyShare(string Strategy, long Iterations, long Steps,
 /// <param name="LeftOut">The number of alternatives that were skipped because they exceed the delay bound.</param>
 /// <param name="CutOff">The number of iterations that the step bound cut off.</param>
 /// <param name="Pruned">The number of iterations that ended early because they reached an explored state.</param>
-public sealed record SearchEnd(bool IsComplete, bool IsExhausted, int DelaysMax, long LeftOut, long CutOff, long Pruned);
+public sealed record SearchSummary(bool IsComplete, bool IsExhausted, int DelaysMax, long LeftOut, long CutOff, long Pruned);
 
 /// <summary>The statistics and failures of one exploration.</summary>
 public sealed record ExploreResult
@@ -54,10 +54,10 @@ public sealed record ExploreResult
     public ulong Seed { get; init; }
 
     /// <summary>The statistics of each strategy.</summary>
-    public IReadOnlyList<StrategyShare> Shares { get; init; } = [];
+    public IReadOnlyList<StrategyStatistics> Shares { get; init; } = [];
 
     /// <summary>The coverage of the depth-first search, or null if that strategy was not used.</summary>
-    public SearchEnd? Search { get; init; }
+    public SearchSummary? Search { get; init; }
 
     /// <summary>The distinct failures, in the order in which they were found.</summary>
     public IReadOnlyList<Failure> Failures { get; init; } = [];
@@ -69,7 +69,7 @@ public sealed record ExploreResult
     {
         PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
         WriteIndented = true,
-        Converters = { new JsonStringEnumConverter(JsonNamingPolicy.SnakeCaseLower), new TraceAsText() },
+        Converters = { new JsonStringEnumConverter(JsonNamingPolicy.SnakeCaseLower), new TraceJsonConverter() },
     };
 
     /// <summary>Throws if the exploration found a failure. The exception's message contains the trace that replays the first failure.</summary>
@@ -100,19 +100,19 @@ public sealed record ExploreResult
     /// <summary>Formats the result as JSON. Durations have the form "hh:mm:ss.fffffff", and traces use their one-line text form.</summary>
     public string ToJson() => JsonSerializer.Serialize(this, JsonOptions);
 
-    private static string Describe(SearchEnd search)
+    private static string Describe(SearchSummary search)
     {
-        var within = search.DelaysMax == 0 ? "" : $" with up to {search.DelaysMax} delays";
-        var what = search switch
+        var delayBound = search.DelaysMax == 0 ? "" : $" with up to {search.DelaysMax} delays";
+        var coverage = search switch
         {
             { IsComplete: true } => "exhausted: every schedule and every data choice has been explored",
-            { IsExhausted: true } => $"exhausted{within} within the step bound",
+            { IsExhausted: true } => $"exhausted{delayBound} within the step bound",
             _ => "not exhausted",
         };
-        return string.Create(CultureInfo.InvariantCulture, $"  {what}; {search.Pruned} iterations pruned at explored states, {search.CutOff} cut off at the step bound, {search.LeftOut} alternatives beyond the delay bound");
+        return string.Create(CultureInfo.InvariantCulture, $"  {coverage}; {search.Pruned} iterations pruned at explored states, {search.CutOff} cut off at the step bound, {search.LeftOut} alternatives beyond the delay bound");
     }
 
-    private sealed class TraceAsText : JsonConverter<Trace>
+    private sealed class TraceJsonConverter : JsonConverter<Trace>
     {
         public override Trace Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => Trace.Parse(reader.GetString() ?? "-");
 

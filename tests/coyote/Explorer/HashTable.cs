@@ -7,19 +7,19 @@ internal sealed class HashTable
     /// <summary>The default entry limit, which keeps the table within half a gigabyte.</summary>
     public const int EntriesMaxDefault = 1 << 24;
 
-    private const int FirstCapacity = 1024;
+    private const int InitialCapacity = 1024;
 
-    private ulong[] _keys = new ulong[FirstCapacity];
-    private ulong[] _words;
+    private ulong[] _keys = new ulong[InitialCapacity];
+    private ulong[] _values;
     private bool _hasZero;
-    private ulong _wordOfZero;
-    private ulong _wordOfNobody;
-    private int _kept;
+    private ulong _valueOfZeroHash;
+    private ulong _scratchValue;
+    private int _storedCount;
 
-    public HashTable(int entriesMax = EntriesMaxDefault, bool hasWords = false)
+    public HashTable(int entriesMax = EntriesMaxDefault, bool hasValues = false)
     {
         EntriesMax = entriesMax;
-        _words = hasWords ? new ulong[FirstCapacity] : [];
+        _values = hasValues ? new ulong[InitialCapacity] : [];
     }
 
     public int EntriesMax { get; }
@@ -28,31 +28,31 @@ internal sealed class HashTable
     public bool IsFull { get; private set; }
 
     /// <summary>Whether the most recent hash was new and was dropped because the table was full.</summary>
-    private bool IsRefused { get; set; }
+    private bool WasLastHashDropped { get; set; }
 
-    public int Count => _kept + (_hasZero ? 1 : 0);
+    public int Count => _storedCount + (_hasZero ? 1 : 0);
 
     /// <summary>Adds a hash. Returns true if the hash was new and has been stored.</summary>
     public bool Add(ulong hash)
     {
-        if (hash != 0) return Place(hash, out _) && !IsRefused;
+        if (hash != 0) return FindOrInsert(hash, out _) && !WasLastHashDropped;
         var isNew = !_hasZero;
         _hasZero = true;
         return isNew;
     }
 
     /// <summary>Returns a reference to the value of a hash, adding the hash with the value 0 if it is new. The reference is valid until the next call. If the table is full, a new hash gets a scratch value that is not stored.</summary>
-    public ref ulong Word(ulong hash, out bool isNew)
+    public ref ulong GetOrAddValue(ulong hash, out bool isNew)
     {
         if (hash == 0)
         {
             isNew = Add(hash);
-            return ref _wordOfZero;
+            return ref _valueOfZeroHash;
         }
-        isNew = Place(hash, out var at);
-        if (!IsRefused) return ref _words[at];
-        _wordOfNobody = 0;
-        return ref _wordOfNobody;
+        isNew = FindOrInsert(hash, out var slot);
+        if (!WasLastHashDropped) return ref _values[slot];
+        _scratchValue = 0;
+        return ref _scratchValue;
     }
 
     public void AddAll(HashTable other)
@@ -68,53 +68,53 @@ internal sealed class HashTable
     public void Clear()
     {
         Array.Clear(_keys);
-        Array.Clear(_words);
+        Array.Clear(_values);
         _hasZero = false;
-        _wordOfZero = 0;
-        _kept = 0;
+        _valueOfZeroHash = 0;
+        _storedCount = 0;
         IsFull = false;
     }
 
     /// <summary>Finds or inserts a hash. Returns true if the hash is new, whether it was stored or dropped.</summary>
-    private bool Place(ulong hash, out int at)
+    private bool FindOrInsert(ulong hash, out int slot)
     {
-        at = Find(hash);
-        IsRefused = false;
-        if (_keys[at] == hash) return false;
-        if (_kept >= EntriesMax)
+        slot = FindSlot(hash);
+        WasLastHashDropped = false;
+        if (_keys[slot] == hash) return false;
+        if (_storedCount >= EntriesMax)
         {
             IsFull = true;
-            IsRefused = true;
+            WasLastHashDropped = true;
             return true;
         }
-        if (++_kept * 2 > _keys.Length)
+        if (++_storedCount * 2 > _keys.Length)
         {
             Grow();
-            at = Find(hash);
+            slot = FindSlot(hash);
         }
-        _keys[at] = hash;
+        _keys[slot] = hash;
         return true;
     }
 
-    private int Find(ulong hash)
+    private int FindSlot(ulong hash)
     {
         var mask = _keys.Length - 1;
-        var at = (int)((hash * 0x9E3779B97F4A7C15) >> 32) & mask;
-        while (_keys[at] != 0 && _keys[at] != hash) at = (at + 1) & mask;
-        return at;
+        var slot = (int)((hash * 0x9E3779B97F4A7C15) >> 32) & mask;
+        while (_keys[slot] != 0 && _keys[slot] != hash) slot = (slot + 1) & mask;
+        return slot;
     }
 
     private void Grow()
     {
-        var (keys, words) = (_keys, _words);
+        var (keys, values) = (_keys, _values);
         _keys = new ulong[keys.Length * 2];
-        _words = words.Length == 0 ? words : new ulong[keys.Length * 2];
+        _values = values.Length == 0 ? values : new ulong[keys.Length * 2];
         for (var i = 0; i < keys.Length; i++)
         {
             if (keys[i] == 0) continue;
-            var at = Find(keys[i]);
-            _keys[at] = keys[i];
-            if (words.Length > 0) _words[at] = words[i];
+            var slot = FindSlot(keys[i]);
+            _keys[slot] = keys[i];
+            if (values.Length > 0) _values[slot] = values[i];
         }
     }
 }

@@ -25,9 +25,9 @@ public interface IExploration
 
     /// <summary>Chooses which pending event runs next (a schedule choice). Each event has a location, such as a node or link. Events at the same location race, and events at different locations commute.</summary>
     /// <param name="enabledEvents">The ids of the pending events, at least one. The same earlier choices must lead to the same ids.</param>
-    /// <param name="places">The location of each event, in the same order.</param>
+    /// <param name="locations">The location of each event, in the same order.</param>
     /// <returns>An index into <paramref name="enabledEvents"/>.</returns>
-    int PickNext(ReadOnlySpan<int> enabledEvents, ReadOnlySpan<int> places);
+    int PickNext(ReadOnlySpan<int> enabledEvents, ReadOnlySpan<int> locations);
 
     /// <summary>Reports a hash of the test's whole state. The explorer uses it to measure coverage and to prune an exhaustive search.</summary>
     void Observe(ulong stateHash);
@@ -38,7 +38,7 @@ public interface IExploration
     void Assert(bool condition, string message);
 
     /// <summary>Works like <see cref="Assert(bool, string)"/>, but formats the message only if the condition is false.</summary>
-    void Assert(bool condition, [InterpolatedStringHandlerArgument(nameof(condition))] ref AssertionText message)
+    void Assert(bool condition, [InterpolatedStringHandlerArgument(nameof(condition))] ref AssertionMessageHandler message)
     {
         if (!condition) Assert(false, message.ToString());
     }
@@ -49,9 +49,9 @@ public interface IExploration
     /// <summary>Makes a liveness monitor cold, which means that the awaited event has happened.</summary>
     void Cold(string monitor);
 
-    /// <summary>Whether the test should describe each step with <see cref="Tell"/>. True in a replay that is printed, and false during a search, where formatting text would waste time.</summary>
-    bool IsTold { get; }
+    /// <summary>Whether the test should describe each step with <see cref="Log"/>. True in a replay that is printed, and false during a search, where formatting text would waste time.</summary>
+    bool IsLogging { get; }
 
     /// <summary>Logs one line that describes the current step of a replay. Logging never affects a choice.</summary>
-    void Tell(string line);
+    void Log(string line);
 }

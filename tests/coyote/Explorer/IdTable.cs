@@ -3,11 +3,11 @@ namespace Membership.Explorer;
 /// <summary>Maps actor or event ids to 64-bit values, and is cleared in one step at the start of each iteration. The table stops allocating once it has grown to fit the largest iteration.</summary>
 internal sealed class IdTable
 {
-    private const int FirstCapacity = 64;
+    private const int InitialCapacity = 64;
 
-    private int[] _ids = new int[FirstCapacity];
-    private uint[] _generations = new uint[FirstCapacity];
-    private ulong[] _words = new ulong[FirstCapacity];
+    private int[] _ids = new int[InitialCapacity];
+    private uint[] _generations = new uint[InitialCapacity];
+    private ulong[] _values = new ulong[InitialCapacity];
     private uint _generation = 1;
     private int _count;
 
@@ -20,39 +20,39 @@ internal sealed class IdTable
     }
 
     /// <summary>Returns a reference to the value of an id, adding the id if it is new. The reference is valid until the next call.</summary>
-    public ref ulong Word(int id, out bool isNew)
+    public ref ulong GetOrAddValue(int id, out bool isNew)
     {
         if (_count * 2 >= _ids.Length) Grow();
-        var at = Find(id);
-        isNew = _generations[at] != _generation;
+        var slot = FindSlot(id);
+        isNew = _generations[slot] != _generation;
         if (isNew)
         {
-            _generations[at] = _generation;
-            _ids[at] = id;
+            _generations[slot] = _generation;
+            _ids[slot] = id;
             _count++;
         }
-        return ref _words[at];
+        return ref _values[slot];
     }
 
-    private int Find(int id)
+    private int FindSlot(int id)
     {
         var mask = _ids.Length - 1;
-        var at = (int)((uint)id * 2654435769u >> 8) & mask;
-        while (_generations[at] == _generation && _ids[at] != id) at = (at + 1) & mask;
-        return at;
+        var slot = (int)((uint)id * 2654435769u >> 8) & mask;
+        while (_generations[slot] == _generation && _ids[slot] != id) slot = (slot + 1) & mask;
+        return slot;
     }
 
     private void Grow()
     {
-        var (ids, generations, words) = (_ids, _generations, _words);
+        var (ids, generations, values) = (_ids, _generations, _values);
         _ids = new int[ids.Length * 2];
         _generations = new uint[ids.Length * 2];
-        _words = new ulong[ids.Length * 2];
+        _values = new ulong[ids.Length * 2];
         for (var i = 0; i < ids.Length; i++)
         {
             if (generations[i] != _generation) continue;
-            var at = Find(ids[i]);
-            (_ids[at], _generations[at], _words[at]) = (ids[i], generations[i], words[i]);
+            var slot = FindSlot(ids[i]);
+            (_ids[slot], _generations[slot], _values[slot]) = (ids[i], generations[i], values[i]);
         }
     }
 }

@@ -17,16 +17,16 @@ internal sealed class IterationOutcome
     public int FairFrom { get; set; }
 
     /// <summary>A hash of the sequence of choices, which identifies the schedule.</summary>
-    public ulong Path { get; private set; }
+    public ulong ScheduleHash { get; private set; }
 
     /// <summary>A hash of the sequence of states that the test reported.</summary>
-    public ulong StatesPath { get; set; }
+    public ulong StateSequenceHash { get; set; }
 
     /// <summary>The number of reported states that this thread had not seen before.</summary>
     public int NewStates { get; set; }
 
     /// <summary>The number of choices made up to the last new state. Later choices reached no new state.</summary>
-    public int ChoicesToNews { get; set; }
+    public int ChoicesToLastNewState { get; set; }
 
     /// <summary>Whether the step bound ended the iteration.</summary>
     public bool IsCutOff { get; set; }
@@ -49,21 +49,21 @@ internal sealed class IterationOutcome
         Choices = 0;
         Steps = 0;
         FairFrom = int.MaxValue;
-        Path = 0;
-        StatesPath = 0;
+        ScheduleHash = 0;
+        StateSequenceHash = 0;
         NewStates = 0;
-        ChoicesToNews = 0;
+        ChoicesToLastNewState = 0;
         IsCutOff = false;
         IsPruned = false;
         HasFailed = false;
         Details = "";
     }
 
-    public void Add(ChoiceKind kind, int value, int offered, int actor, int place)
+    public void Add(ChoiceKind kind, int value, int optionCount, int actor, int location)
     {
         if (Choices == _decisions.Length) Array.Resize(ref _decisions, Choices * 2);
-        _decisions[Choices++] = new Decision(kind, value, offered, actor, place);
-        Path = SplitMix.Mix(Path ^ ((ulong)kind << 60) ^ (uint)value);
+        _decisions[Choices++] = new Decision(kind, value, optionCount, actor, location);
+        ScheduleHash = SplitMix.Mix(ScheduleHash ^ ((ulong)kind << 60) ^ (uint)value);
     }
 
     /// <summary>Records a failure, unless the iteration has already failed.</summary>

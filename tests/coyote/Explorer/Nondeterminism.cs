@@ -5,14 +5,14 @@ internal static class Nondeterminism
 {
     public const string Identity = "the test is not deterministic";
 
-    public static string Say(string what) =>
-        $"The test is not deterministic: {what}. All nondeterminism must come from IExploration. Check for clocks, threads, randomized hash codes, " +
+    public static string FormatMessage(string difference) =>
+        $"The test is not deterministic: {difference}. All nondeterminism must come from IExploration. Check for clocks, threads, randomized hash codes, " +
         "the iteration order of sets and dictionaries, and state that carries over between iterations.";
 
-    public static Failure ToFailure(string what, Trace trace) => new()
+    public static Failure ToFailure(string difference, Trace trace) => new()
     {
         Kind = FailureKind.Nondeterminism,
-        Message = Say(what),
+        Message = FormatMessage(difference),
         Identity = Identity,
         Trace = trace,
     };

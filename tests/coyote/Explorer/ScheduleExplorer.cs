@@ -13,7 +13,7 @@ public sealed class ScheduleExplorer : IExplorer
     private const int StackSize = 16 << 20;
 
     /// <summary>The maximum number of distinct failures that are shrunk. Further failures are reported without shrinking.</summary>
-    private const int ShrunkMax = 4;
+    private const int ShrunkFailuresMax = 4;
 
     /// <inheritdoc/>
     public string Name => "membership";
@@ -23,35 +23,35 @@ public sealed class ScheduleExplorer : IExplorer
     {
         var started = Stopwatch.GetTimestamp();
         var jobs = options.Strategies.All(choice => choice.Kind == StrategyKind.Dfs) ? 1 : Math.Max(1, options.Jobs);
-        var expected = options.ExpectedChoices > 0 ? options.ExpectedChoices : ProbeChoices(test, options);
+        var expected = options.ExpectedChoices > 0 ? options.ExpectedChoices : EstimateChoiceCount(test, options);
         var workers = Enumerable.Range(0, jobs).Select(number => new Worker(test, options, number, jobs, expected)).ToArray();
         var hasFailed = 0;
         bool IsOver() => options.StopAtFailure && Volatile.Read(ref hasFailed) != 0;
-        void Failed() => Volatile.Write(ref hasFailed, 1);
+        void MarkFailed() => Volatile.Write(ref hasFailed, 1);
 
-        var threads = workers.Select(worker => new Thread(() => worker.Run(started, IsOver, Failed), StackSize) { IsBackground = true, Name = "explorer" }).ToArray();
+        var threads = workers.Select(worker => new Thread(() => worker.Run(started, IsOver, MarkFailed), StackSize) { IsBackground = true, Name = "explorer" }).ToArray();
         foreach (var thread in threads) thread.Start();
         foreach (var thread in threads) thread.Join();
-        if (workers.FirstOrDefault(worker => worker.Died is not null) is { } dead) throw new InvalidOperationException("the explorer itself failed, not the test", dead.Died);
+        if (workers.FirstOrDefault(worker => worker.FatalException is not null) is { } crashedWorker) throw new InvalidOperationException("the explorer itself failed, not the test", crashedWorker.FatalException);
 
-        return Report(test, options, workers, Stopwatch.GetElapsedTime(started));
+        return BuildResult(test, options, workers, Stopwatch.GetElapsedTime(started));
     }
 
     /// <inheritdoc/>
-    public ReplayResult Replay(Action<IExploration> test, Trace trace, ExploreOptions options, Action<string>? tell = null)
+    public ReplayResult Replay(Action<IExploration> test, Trace trace, ExploreOptions options, Action<string>? log = null)
     {
-        var exploration = new Exploration(options.StepsMax, options.LivenessSteps, null) { Listener = tell };
+        var exploration = new Exploration(options.StepsMax, options.LivenessSteps, null) { LogSink = log };
         var player = new TracePlayer();
         player.Load(trace.Decisions.ToArray(), isLoose: false, trace.FairFrom, trace.EndsFair);
         var outcome = exploration.Run(test, player, TracePlayer.SeedAfterEnd);
-        return new ReplayResult(outcome.HasFailed ? outcome.ToFailure() with { Trace = trace, Strategy = "replay" } : null, outcome.Steps, outcome.HasFailed ? null : player.Left);
+        return new ReplayResult(outcome.HasFailed ? outcome.ToFailure() with { Trace = trace, Strategy = "replay" } : null, outcome.Steps, outcome.HasFailed ? null : player.Divergence);
     }
 
     /// <summary>Estimates how many schedule choices with more than one option an iteration makes, as the maximum over a few random walks.</summary>
-    internal static int ProbeChoices(Action<IExploration> test, ExploreOptions options)
+    internal static int EstimateChoiceCount(Action<IExploration> test, ExploreOptions options)
     {
-        var usesIt = options.Strategies.Any(choice => choice.Kind is StrategyKind.Pct or StrategyKind.Delay);
-        if (!usesIt) return 1;
+        var needsEstimate = options.Strategies.Any(choice => choice.Kind is StrategyKind.Pct or StrategyKind.Delay);
+        if (!needsEstimate) return 1;
         var exploration = new Exploration(options.StepsMax, options.LivenessSteps, null);
         var walk = new RandomWalk();
         var longest = 1;
@@ -67,7 +67,7 @@ public sealed class ScheduleExplorer : IExplorer
         return longest;
     }
 
-    private ExploreResult Report(Action<IExploration> test, ExploreOptions options, Worker[] workers, TimeSpan elapsed)
+    private ExploreResult BuildResult(Action<IExploration> test, ExploreOptions options, Worker[] workers, TimeSpan elapsed)
     {
         var (states, schedules) = (workers[0].States, workers[0].Schedules);
         foreach (var worker in workers.Skip(1))
@@ -87,30 +87,30 @@ public sealed class ScheduleExplorer : IExplorer
             IsLowerBound = states.IsFull || schedules.IsFull,
             Elapsed = elapsed,
             Seed = options.Seed,
-            Shares = [.. workers.SelectMany(worker => worker.Slots).GroupBy(slot => slot.Choice).Select(StrategySlot.Share)],
-            Search = SearchOf(workers[0]),
-            Failures = [.. found.Select((failure, at) => at < ShrunkMax ? Examine(test, options, failure) : failure)],
+            Shares = [.. workers.SelectMany(worker => worker.Slots).GroupBy(slot => slot.Choice).Select(StrategySlot.SumStatistics)],
+            Search = SummarizeSearch(workers[0]),
+            Failures = [.. found.Select((failure, at) => at < ShrunkFailuresMax ? VerifyAndShrink(test, options, failure) : failure)],
         };
     }
 
-    private static SearchEnd? SearchOf(Worker worker)
+    private static SearchSummary? SummarizeSearch(Worker worker)
     {
         foreach (var slot in worker.Slots)
         {
             if (slot.Strategy is not DepthFirstSearch search) continue;
-            return new SearchEnd(search.IsExhausted && search.LeftOut == 0 && search.CutOff == 0, search.IsExhausted, slot.Choice.Depth, search.LeftOut, search.CutOff, search.Pruned);
+            return new SearchSummary(search.IsExhausted && search.LeftOut == 0 && search.CutOff == 0, search.IsExhausted, slot.Choice.Depth, search.LeftOut, search.CutOff, search.Pruned);
         }
         return null;
     }
 
     /// <summary>Replays a failure to verify that it is reproducible, and then shrinks its trace.</summary>
-    internal Failure Examine(Action<IExploration> test, ExploreOptions options, Failure failure)
+    internal Failure VerifyAndShrink(Action<IExploration> test, ExploreOptions options, Failure failure)
     {
         if (failure.Kind == FailureKind.Nondeterminism) return failure;
-        var again = Replay(test, failure.Trace, options);
-        if (again.Failure?.Identity != failure.Identity)
+        var replay = Replay(test, failure.Trace, options);
+        if (replay.Failure?.Identity != failure.Identity)
         {
-            var second = again.Failure is { } other ? $"\"{other.Message}\"" : $"no failure{(again.Left is { } left ? $" ({left})" : "")}";
+            var second = replay.Failure is { } other ? $"\"{other.Message}\"" : $"no failure{(replay.Divergence is { } divergence ? $" ({divergence})" : "")}";
             return Nondeterminism.ToFailure($"the same choices first led to \"{failure.Message}\" and then to {second}", failure.Trace) with
             {
                 Strategy = failure.Strategy,

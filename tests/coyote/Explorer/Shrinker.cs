@@ -10,13 +10,13 @@ namespace Membership.Explorer;
 /// </remarks>
 public sealed class Shrinker
 {
-    private const int LivenessStepsLowered = 8;
+    private const int LivenessBoundDivisor = 8;
     private const int LivenessStepsMin = 100;
 
     /// <summary>The number of consecutive unsuccessful random mutations after which the shrinker stops trying them.</summary>
-    private const int Jumps = 250;
+    private const int FailedMutationsMax = 250;
 
-    private const int JumpZerosMax = 4;
+    private const int ZerosPerMutationMax = 4;
 
     private readonly Action<IExploration> _test;
     private readonly ExploreOptions _options;
@@ -38,9 +38,9 @@ public sealed class Shrinker
         _options = options;
         _failure = failure;
         _best = [.. failure.Trace.Decisions];
-        _bestCost = Cost.Of(_best);
+        _bestCost = Cost.Compute(_best);
         _endsFair = failure.Trace.FairFrom is not null || failure.Trace.EndsFair;
-        _exploration = ExplorationWith(Math.Max(Math.Min(LivenessStepsMin, options.LivenessSteps), options.LivenessSteps / LivenessStepsLowered));
+        _exploration = CreateExploration(Math.Max(Math.Min(LivenessStepsMin, options.LivenessSteps), options.LivenessSteps / LivenessBoundDivisor));
     }
 
     /// <summary>The number of test runs that shrinking has used so far.</summary>
@@ -49,35 +49,35 @@ public sealed class Shrinker
     /// <summary>Returns the smallest failing trace found, or the original trace if no smaller one was found.</summary>
     public Trace Shrink()
     {
-        if (!Adopts(_best, isFirst: true)) return _failure.Trace;
+        if (!TryAdoptCandidate(_best, isFirst: true)) return _failure.Trace;
         var first = _best;
         Improve();
         if (StillFails()) return new Trace(_best, null, _endsFair);
         if (!_endsFair) return _failure.Trace;
 
-        _exploration = ExplorationWith(_options.LivenessSteps);
-        (_best, _bestCost) = (first, Cost.Of(first));
+        _exploration = CreateExploration(_options.LivenessSteps);
+        (_best, _bestCost) = (first, Cost.Compute(first));
         Improve();
         return StillFails() ? new Trace(_best, null, _endsFair) : _failure.Trace;
     }
 
     private bool HasBudget => Runs < _options.ShrinkRunsMax && Stopwatch.GetElapsedTime(_started) < _options.ShrinkTimeMax;
 
-    private Exploration ExplorationWith(int livenessSteps) => new(_options.StepsMax, livenessSteps, null);
+    private Exploration CreateExploration(int livenessSteps) => new(_options.StepsMax, livenessSteps, null);
 
     private void Improve()
     {
         for (var improved = true; improved && HasBudget;)
         {
-            improved = LeaveOutChunks();
-            improved |= PutZeros();
-            improved |= LowerNumbers();
-            improved |= JoinActors();
-            improved |= JumpAbout();
+            improved = TryRemoveChunks();
+            improved |= TryZeroChunks();
+            improved |= TryLowerNumbers();
+            improved |= TryGroupActorSteps();
+            improved |= TryRandomMutations();
         }
     }
 
-    private bool LeaveOutChunks()
+    private bool TryRemoveChunks()
     {
         var improved = false;
         for (var size = _best.Length; size > 0; size /= 2)
@@ -85,14 +85,14 @@ public sealed class Shrinker
             for (var start = 0; start < _best.Length && HasBudget;)
             {
                 var end = Math.Min(_best.Length, start + size);
-                if (Adopts([.. _best.AsSpan(0, start), .. _best.AsSpan(end)])) improved = true;
+                if (TryAdoptCandidate([.. _best.AsSpan(0, start), .. _best.AsSpan(end)])) improved = true;
                 else start = end;
             }
         }
         return improved;
     }
 
-    private bool PutZeros()
+    private bool TryZeroChunks()
     {
         var improved = false;
         for (var size = Math.Max(1, _best.Length / 2); size > 0; size /= 2)
@@ -101,120 +101,120 @@ public sealed class Shrinker
             {
                 var length = Math.Min(size, _best.Length - start);
                 if (_best.AsSpan(start, length).IndexOfAnyExcept(_best[start]) < 0 && _best[start].Value == 0) continue;
-                var list = _best.ToArray();
-                for (var i = start; i < start + length; i++) list[i] = list[i].With(0);
-                improved |= Adopts(list);
+                var candidate = _best.ToArray();
+                for (var i = start; i < start + length; i++) candidate[i] = candidate[i].WithValue(0);
+                improved |= TryAdoptCandidate(candidate);
             }
         }
         return improved;
     }
 
-    private bool LowerNumbers()
+    private bool TryLowerNumbers()
     {
         var improved = false;
         for (var at = 0; at < _best.Length && HasBudget; at++)
         {
             if (_best[at].Kind == ChoiceKind.Boolean) continue;
-            improved |= Lower(at, _best[at].Value / 2);
-            if (at < _best.Length) improved |= Lower(at, _best[at].Value - 1);
+            improved |= TryLowerNumber(at, _best[at].Value / 2);
+            if (at < _best.Length) improved |= TryLowerNumber(at, _best[at].Value - 1);
         }
         return improved;
     }
 
-    private bool Lower(int at, int value)
+    private bool TryLowerNumber(int at, int value)
     {
         if (value < 1 || value >= _best[at].Value) return false;
-        var list = _best.ToArray();
-        list[at] = list[at].With(value);
-        return Adopts(list);
+        var candidate = _best.ToArray();
+        candidate[at] = candidate[at].WithValue(value);
+        return TryAdoptCandidate(candidate);
     }
 
     /// <summary>Reduces context switches: where another actor interrupts an actor, tries to move the interrupted actor's next step before the interruption.</summary>
-    private bool JoinActors()
+    private bool TryGroupActorSteps()
     {
         var improved = false;
         for (var at = 1; at < _best.Length && HasBudget; at++)
         {
             var (before, here) = (_best[at - 1], _best[at]);
-            if (before.Kind != ChoiceKind.Schedule || here.Kind != ChoiceKind.Schedule || before.Place == here.Place) continue;
-            var next = Array.FindIndex(_best, at, later => later.Kind == ChoiceKind.Schedule && later.Place == before.Place);
+            if (before.Kind != ChoiceKind.Schedule || here.Kind != ChoiceKind.Schedule || before.Location == here.Location) continue;
+            var next = Array.FindIndex(_best, at, later => later.Kind == ChoiceKind.Schedule && later.Location == before.Location);
             if (next < 0) continue;
-            List<Decision> list = [.. _best];
-            var moved = list[next];
-            list.RemoveAt(next);
-            list.Insert(at, moved);
-            improved |= Adopts([.. list]);
+            List<Decision> candidate = [.. _best];
+            var moved = candidate[next];
+            candidate.RemoveAt(next);
+            candidate.Insert(at, moved);
+            improved |= TryAdoptCandidate([.. candidate]);
         }
         return improved;
     }
 
     /// <summary>Tries to escape a local minimum by changing several choices at once. An attempt resets some choices to 0, may randomize one, and may match schedule choices by index instead of by actor id.</summary>
-    private bool JumpAbout()
+    private bool TryRandomMutations()
     {
         var improved = false;
-        for (var jump = 0; jump < Jumps && HasBudget; jump++)
+        for (var attempt = 0; attempt < FailedMutationsMax && HasBudget; attempt++)
         {
-            var list = _best.ToArray();
-            if (list.Length == 0) return improved;
-            var isByIndex = _random.Below(2) == 0;
-            if (isByIndex) list = Array.ConvertAll(list, decision => decision.With(decision.Value));
-            for (var zeros = _random.Below(JumpZerosMax) + 1; zeros > 0; zeros--)
+            var candidate = _best.ToArray();
+            if (candidate.Length == 0) return improved;
+            var isByIndex = _random.NextBelow(2) == 0;
+            if (isByIndex) candidate = Array.ConvertAll(candidate, decision => decision.WithValue(decision.Value));
+            for (var zeros = _random.NextBelow(ZerosPerMutationMax) + 1; zeros > 0; zeros--)
             {
-                var at = _random.Below(list.Length);
-                while (at + 1 < list.Length && list[at].Value == 0) at++;
-                list[at] = list[at].With(0);
+                var at = _random.NextBelow(candidate.Length);
+                while (at + 1 < candidate.Length && candidate[at].Value == 0) at++;
+                candidate[at] = candidate[at].WithValue(0);
             }
-            var other = _random.Below(list.Length);
-            if (_random.Below(2) == 0) list[other] = list[other].With(_random.Below(Math.Max(2, _best[other].Offered)));
-            if (!Adopts(list)) continue;
+            var other = _random.NextBelow(candidate.Length);
+            if (_random.NextBelow(2) == 0) candidate[other] = candidate[other].WithValue(_random.NextBelow(Math.Max(2, _best[other].OptionCount)));
+            if (!TryAdoptCandidate(candidate)) continue;
             improved = true;
-            jump = 0;
+            attempt = 0;
         }
         return improved;
     }
 
     /// <summary>Runs a candidate trace. If the same failure occurs and the choices actually made cost less than the best trace so far, they become the new best trace.</summary>
-    private bool Adopts(Decision[] list, bool isFirst = false)
+    private bool TryAdoptCandidate(Decision[] candidate, bool isFirst = false)
     {
         Runs++;
-        _player.Load(list, isLoose: !isFirst, endsFair: _endsFair);
+        _player.Load(candidate, isLoose: !isFirst, endsFair: _endsFair);
         var outcome = _exploration.Run(_test, _player, TracePlayer.SeedAfterEnd);
         if (!outcome.HasFailed || outcome.Identity != _failure.Identity) return false;
-        var given = _endsFair ? outcome.Decisions[..Math.Min(_player.AnswersFromList, outcome.Choices)] : WithoutPlainEnd(outcome.Decisions);
-        var cost = Cost.Of(given);
+        var choicesMade = _endsFair ? outcome.Decisions[..Math.Min(_player.ChoicesFromList, outcome.Choices)] : TrimTrailingZeros(outcome.Decisions);
+        var cost = Cost.Compute(choicesMade);
         if (!isFirst && cost.CompareTo(_bestCost) >= 0) return false;
-        (_best, _bestCost) = (given.ToArray(), cost);
+        (_best, _bestCost) = (choicesMade.ToArray(), cost);
         return true;
     }
 
     private bool StillFails() =>
         new ScheduleExplorer().Replay(_test, new Trace(_best, null, _endsFair), _options).Failure?.Identity == _failure.Identity;
 
-    private static ReadOnlySpan<Decision> WithoutPlainEnd(ReadOnlySpan<Decision> decisions)
+    private static ReadOnlySpan<Decision> TrimTrailingZeros(ReadOnlySpan<Decision> decisions)
     {
         while (!decisions.IsEmpty && decisions[^1].Value == 0) decisions = decisions[..^1];
         return decisions;
     }
 
     /// <summary>Ranks traces by how easy they are to read: first by fewer choices, then by fewer nonzero choices, then by fewer switches between locations, then by smaller numbers.</summary>
-    private readonly record struct Cost(int Length, int NotPlain, int Switches, long Sum) : IComparable<Cost>
+    private readonly record struct Cost(int Length, int NonzeroCount, int Switches, long Sum) : IComparable<Cost>
     {
-        public static Cost Of(ReadOnlySpan<Decision> decisions)
+        public static Cost Compute(ReadOnlySpan<Decision> decisions)
         {
-            var (notPlain, switches, sum) = (0, 0, 0L);
+            var (nonzeroCount, switches, sum) = (0, 0, 0L);
             Decision? last = null;
             foreach (var decision in decisions)
             {
-                if (decision.Value != 0) notPlain++;
+                if (decision.Value != 0) nonzeroCount++;
                 sum += decision.Value;
                 if (decision.Kind != ChoiceKind.Schedule) continue;
-                if (last is { } before && before.Place != decision.Place) switches++;
+                if (last is { } before && before.Location != decision.Location) switches++;
                 last = decision;
             }
-            return new Cost(decisions.Length, notPlain, switches, sum);
+            return new Cost(decisions.Length, nonzeroCount, switches, sum);
         }
 
         public int CompareTo(Cost other) =>
-            (Length, NotPlain, Switches, Sum).CompareTo((other.Length, other.NotPlain, other.Switches, other.Sum));
+            (Length, NonzeroCount, Switches, Sum).CompareTo((other.Length, other.NonzeroCount, other.Switches, other.Sum));
     }
 }

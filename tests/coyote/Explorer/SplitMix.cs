@@ -8,21 +8,21 @@ internal struct SplitMix
     public SplitMix(ulong seed) => _state = Mix(seed);
 
     /// <summary>Hashes a value so that each input bit affects all 64 output bits.</summary>
-    public static ulong Mix(ulong word)
+    public static ulong Mix(ulong value)
     {
-        word += 0x9E3779B97F4A7C15;
-        word = (word ^ (word >> 30)) * 0xBF58476D1CE4E5B9;
-        word = (word ^ (word >> 27)) * 0x94D049BB133111EB;
-        return word ^ (word >> 31);
+        value += 0x9E3779B97F4A7C15;
+        value = (value ^ (value >> 30)) * 0xBF58476D1CE4E5B9;
+        value = (value ^ (value >> 27)) * 0x94D049BB133111EB;
+        return value ^ (value >> 31);
     }
 
     public ulong Next()
     {
-        var drawn = Mix(_state);
+        var result = Mix(_state);
         _state += 0x9E3779B97F4A7C15;
-        return drawn;
+        return result;
     }
 
     /// <summary>Returns a random integer from 0 up to, but excluding, <paramref name="exclusiveMax"/>. The bias of at most exclusiveMax / 2^32 is negligible here.</summary>
-    public int Below(int exclusiveMax) => (int)(((Next() >> 32) * (ulong)exclusiveMax) >> 32);
+    public int NextBelow(int exclusiveMax) => (int)(((Next() >> 32) * (ulong)exclusiveMax) >> 32);
 }

@@ -47,7 +47,7 @@ public readonly record struct StrategyChoice(StrategyKind Kind, int Depth = 0)
         foreach (var name in names.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
             if (name == "portfolio") all.AddRange(Portfolio);
-            else if (One(name) is { } one) all.Add(one);
+            else if (ParseName(name) is { } choice) all.Add(choice);
             else return null;
         }
         return all.Count == 0 ? null : all;
@@ -56,7 +56,7 @@ public readonly record struct StrategyChoice(StrategyKind Kind, int Depth = 0)
     /// <summary>Returns the strategy's name in the form that <see cref="Parse"/> accepts.</summary>
     public override string ToString() => Kind.ToString().ToLowerInvariant() + (Depth == 0 ? "" : Depth.ToString(CultureInfo.InvariantCulture));
 
-    private static StrategyChoice? One(string name)
+    private static StrategyChoice? ParseName(string name)
     {
         var letters = name.TrimEnd([.. "0123456789"]);
         if (!Enum.TryParse<StrategyKind>(letters, ignoreCase: true, out var kind)) return null;

@@ -7,7 +7,7 @@ public sealed record Suite
     public required string Name { get; init; }
 
     /// <summary>One sentence that states the checked property: what never happens (safety) and what eventually happens (liveness).</summary>
-    public required string Promise { get; init; }
+    public required string CheckedProperty { get; init; }
 
     /// <summary>Runs one iteration, which must depend only on its choices. Several threads call this concurrently, each running one iteration at a time.</summary>
     public required Action<IExploration> Explore { get; init; }
@@ -42,7 +42,7 @@ public sealed record Suite
 }
 
 /// <summary>Provides suites to the runner. The runner finds every public implementation with a parameterless constructor in the <c>Membership.Exploration*.dll</c> files in its directory.</summary>
-public interface ISuites
+public interface ISuiteProvider
 {
     /// <summary>The provided suites. Every call must return the same suites in the same order.</summary>
     IEnumerable<Suite> All { get; }

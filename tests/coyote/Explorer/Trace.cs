@@ -42,21 +42,21 @@ public sealed class Trace
         int? fairFrom = null;
         var endsFair = false;
         trace = null;
-        var words = text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
-        for (var at = 0; at < words.Length; at++)
+        var elements = text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+        for (var at = 0; at < elements.Length; at++)
         {
-            var word = words[at];
+            var element = elements[at];
             if (endsFair)
             {
-                error = $"element {at + 1}: \"{word}\" follows \"r\", which must be the last element";
+                error = $"element {at + 1}: \"{element}\" follows \"r\", which must be the last element";
                 return false;
             }
-            if (word == "-") continue;
-            if (word == "r") endsFair = true;
-            else if (word[0] == 'f' && at == 0 && TryNumber(word.AsSpan(1), out var from)) fairFrom = from;
-            else if (!TryDecision(word, decisions))
+            if (element == "-") continue;
+            if (element == "r") endsFair = true;
+            else if (element[0] == 'f' && at == 0 && TryParseNumber(element.AsSpan(1), out var from)) fairFrom = from;
+            else if (!TryParseDecision(element, decisions))
             {
-                error = $"element {at + 1}: \"{word}\" is invalid. Expected sN, bN or iN with an optional *COUNT, a leading fN, or a trailing r";
+                error = $"element {at + 1}: \"{element}\" is invalid. Expected sN, bN or iN with an optional *COUNT, a leading fN, or a trailing r";
                 return false;
             }
         }
@@ -79,7 +79,7 @@ public sealed class Trace
             var (kind, value) = (Decisions[at].Kind, Decisions[at].Value);
             var end = at + 1;
             while (end < Decisions.Count && Decisions[end].Kind == kind && Decisions[end].Value == value) end++;
-            line.Append(Letter(kind)).Append(CultureInfo.InvariantCulture, $"{value}");
+            line.Append(GetPrefix(kind)).Append(CultureInfo.InvariantCulture, $"{value}");
             if (end - at > 1) line.Append(CultureInfo.InvariantCulture, $"*{end - at}");
             line.Append(' ');
             at = end;
@@ -88,13 +88,13 @@ public sealed class Trace
         return line.Length == 0 ? "-" : line.ToString().TrimEnd();
     }
 
-    private static bool TryDecision(string word, List<Decision> decisions)
+    private static bool TryParseDecision(string element, List<Decision> decisions)
     {
-        var star = word.IndexOf('*', StringComparison.Ordinal);
+        var star = element.IndexOf('*', StringComparison.Ordinal);
         var times = 1;
-        if (star >= 0 && (!TryNumber(word.AsSpan(star + 1), out times) || times == 0)) return false;
-        if (!TryNumber(word.AsSpan(1, (star < 0 ? word.Length : star) - 1), out var value) || decisions.Count + (long)times > DecisionsMax) return false;
-        ChoiceKind? kind = word[0] switch
+        if (star >= 0 && (!TryParseNumber(element.AsSpan(star + 1), out times) || times == 0)) return false;
+        if (!TryParseNumber(element.AsSpan(1, (star < 0 ? element.Length : star) - 1), out var value) || decisions.Count + (long)times > DecisionsMax) return false;
+        ChoiceKind? kind = element[0] switch
         {
             's' => ChoiceKind.Schedule,
             'b' when value <= 1 => ChoiceKind.Boolean,
@@ -106,9 +106,9 @@ public sealed class Trace
         return true;
     }
 
-    private static bool TryNumber(ReadOnlySpan<char> text, out int value) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out value);
+    private static bool TryParseNumber(ReadOnlySpan<char> text, out int value) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out value);
 
-    private static char Letter(ChoiceKind kind) => kind switch
+    private static char GetPrefix(ChoiceKind kind) => kind switch
     {
         ChoiceKind.Schedule => 's',
         ChoiceKind.Boolean => 'b',

@@ -29,7 +29,7 @@ internal sealed class Worker
         _number = number;
         _jobs = jobs;
         _exploration = new Exploration(options.StepsMax, options.LivenessSteps, States);
-        var byChoice = options.Strategies.Distinct().ToDictionary(choice => choice, choice => StrategySlot.Create(choice, expectedChoices, _corpus, maySearch: number == 0));
+        var byChoice = options.Strategies.Distinct().ToDictionary(choice => choice, choice => StrategySlot.Create(choice, expectedChoices, _corpus, allowsDepthFirstSearch: number == 0));
         _slots = [.. options.Strategies.Select(choice => byChoice[choice])];
         Slots = [.. byChoice.Values];
     }
@@ -46,10 +46,10 @@ internal sealed class Worker
     public long CutOff { get; private set; }
 
     /// <summary>The exception that stopped this worker, if the explorer itself failed and not the test.</summary>
-    public Exception? Died { get; private set; }
+    public Exception? FatalException { get; private set; }
 
     /// <summary>Runs iterations until a limit is reached or <paramref name="isOver"/> reports that the exploration must stop.</summary>
-    public void Run(long started, Func<bool> isOver, Action failed)
+    public void Run(long started, Func<bool> isOver, Action onFailure)
     {
         try
         {
@@ -57,44 +57,44 @@ internal sealed class Worker
             {
                 if (isOver() || _options.Cancellation.IsCancellationRequested) return;
                 if (iteration > 0 && _options.TimeMax is { } limit && Stopwatch.GetElapsedTime(started) >= limit) return;
-                if (NextSlot(_options.Seed + (ulong)iteration) is not { } slot) return;
-                One(slot, iteration, failed);
+                if (SelectStrategy(_options.Seed + (ulong)iteration) is not { } slot) return;
+                RunIteration(slot, iteration, onFailure);
             }
         }
-        catch (Exception died)
+        catch (Exception exception)
         {
-            Died = died;
-            failed();
+            FatalException = exception;
+            onFailure();
         }
     }
 
-    private void One(StrategySlot slot, long iteration, Action failed)
+    private void RunIteration(StrategySlot slot, long iteration, Action onFailure)
     {
         var seed = _options.Seed + (ulong)iteration;
         var outcome = _exploration.Run(_test, slot.Strategy, seed);
-        slot.Count(outcome, Schedules.Add(outcome.Path));
+        slot.RecordIteration(outcome, Schedules.Add(outcome.ScheduleHash));
         if (outcome.IsCutOff) CutOff++;
-        if (outcome.NewStates > 0 && slot.FeedsCorpus) _corpus.Add(outcome.Decisions[..outcome.ChoicesToNews]);
-        if (outcome.HasFailed) Keep(outcome.ToFailure(), slot, seed, iteration, failed);
-        else if (_options.CheckEvery > 0 && iteration / _jobs % _options.CheckEvery == 0 && !outcome.IsPruned) Check(outcome, slot, seed, iteration, failed);
+        if (outcome.NewStates > 0 && slot.FeedsCorpus) _corpus.Add(outcome.Decisions[..outcome.ChoicesToLastNewState]);
+        if (outcome.HasFailed) RecordFailure(outcome.ToFailure(), slot, seed, iteration, onFailure);
+        else if (_options.DeterminismCheckInterval > 0 && iteration / _jobs % _options.DeterminismCheckInterval == 0 && !outcome.IsPruned) CheckDeterminism(outcome, slot, seed, iteration, onFailure);
     }
 
-    private void Check(IterationOutcome outcome, StrategySlot slot, ulong seed, long iteration, Action failed)
+    private void CheckDeterminism(IterationOutcome outcome, StrategySlot slot, ulong seed, long iteration, Action onFailure)
     {
-        var difference = Repeat.Compare(_test, _options, outcome.Decisions.ToArray(), outcome.StatesPath, _player);
+        var difference = DeterminismCheck.FindDifference(_test, _options, outcome.Decisions.ToArray(), outcome.StateSequenceHash, _player);
         if (difference is null) return;
-        Keep(Nondeterminism.ToFailure(difference, outcome.ToTrace()), slot, seed, iteration, failed);
+        RecordFailure(Nondeterminism.ToFailure(difference, outcome.ToTrace()), slot, seed, iteration, onFailure);
     }
 
-    private void Keep(Failure failure, StrategySlot slot, ulong seed, long iteration, Action failed)
+    private void RecordFailure(Failure failure, StrategySlot slot, ulong seed, long iteration, Action onFailure)
     {
         if (Failures.Count >= FailuresMax || Failures.Exists(known => known.Identity == failure.Identity)) return;
         Failures.Add(failure with { Strategy = slot.Choice.ToString(), Seed = seed, Iteration = iteration });
-        slot.Found.Add(failure.Identity);
-        failed();
+        slot.FoundFailures.Add(failure.Identity);
+        onFailure();
     }
 
-    private StrategySlot? NextSlot(ulong seed)
+    private StrategySlot? SelectStrategy(ulong seed)
     {
         var first = (int)(SplitMix.Mix(seed) % (ulong)_slots.Length);     // hash the seed, because a thread gets only every n-th seed but must use every strategy
         for (var i = 0; i < _slots.Length; i++)

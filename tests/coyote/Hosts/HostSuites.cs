@@ -5,65 +5,65 @@ using Membership.Explorer;
 namespace Membership.Exploration.Hosts;
 
 /// <summary>Lists the suites that explore the asynchronous code of the daemon and the client library.</summary>
-public sealed class HostSuites : ISuites
+public sealed class HostSuites : ISuiteProvider
 {
-    private const int SessionSteps = 600;
+    private const int SessionStepsMax = 600;
 
     /// <inheritdoc/>
     public IEnumerable<Suite> All =>
     [
-        Small("wakeups-signal", nameof(WakeUps.Signal), "a waiter never misses a signal that is raised while the signal is armed", 20_000),
-        Small("wakeups-reader", nameof(WakeUps.Reader), "a session reads each record of its groups once and in order, and never misses a wake-up", 100_000),
-        Small("wakeups-resume", nameof(WakeUps.Resume), "a watch that resumes after a disconnect reads each record once and in order, and never misses a wake-up", 100_000),
-        Small("wakeups-gate", nameof(WakeUps.Gate), "a closing stream limiter reports completion only when no stream is open, and admits no stream afterwards", 50_000),
-        Small("wakeups-mailbox", nameof(WakeUps.Mailbox), "the ring thread does not sleep while a message, a command or a leave request is pending", 300_000),
-        Small("wakeups-writer", nameof(WakeUps.Writer), "requests from several threads are written by one thread at a time, and none stays unwritten", 100_000),
-        Small("wakeups-receipts", nameof(WakeUps.Receipts), "when a receipt window ends, every message has had exactly one receipt, in send order", 300_000),
-        Sessions("sessions-subscribe", nameof(Suites.Sessions.Subscribe), "a client that joins while the other node leaves or crashes becomes a member, gets its receipts, and sees the same messages as the other members"),
-        Sessions("sessions-threads", nameof(Suites.Sessions.Threads), "sessions miss no event and never hang when they are preempted at accesses to state shared with the ring thread"),
-        Sessions("sessions-cancel", nameof(Suites.Sessions.Cancel), "a client that crashes while sending is reported to the other members as process-down, and its session is cleaned up"),
-        Sessions("sessions-vanish", nameof(Suites.Sessions.Vanish), "a client that disconnects while the daemon writes to it does not block other clients"),
-        Sessions("sessions-stop", nameof(Suites.Sessions.Stop), "when the daemon stops, every session ends with a reason, every message has a response, and new sessions are rejected"),
-        Sessions("sessions-stop-large", nameof(Suites.Sessions.StopLarge), "a session ends with a reason when the daemon stops, even if it is sending more bytes than the ring thread's queue holds"),
-        Sessions("sessions-credit", nameof(Suites.Sessions.Credit), "the bytes in flight never exceed the flow control window, and all events arrive once the client grants credit"),
-        Large(typeof(Suites.Lanes), "lanes-end", nameof(Suites.Lanes.End), "a session on the fast-path socket ends with all its receipts or with a reason, whichever side ends it, and is cleaned up"),
-        Clients("client-dispose", nameof(Suites.Clients.Dispose), "disposing a client completes and leaves nothing pending, whatever happens to its connection"),
-        Clients("client-cancel", nameof(Suites.Clients.CancelSend), "the outcome that a sender gets for a message matches what the group received"),
-        Clients("client-stop", nameof(Suites.Clients.StopDaemon), "if the sender's daemon leaves, the outcome that the sender gets for a message matches what the other members received"),
-        Clients("client-reconnect", nameof(Suites.Clients.Reconnect), "updates arrive once and in order, and an interruption is reported wherever updates may be missing"),
-        Large(typeof(Reloads), "reload-view-change", nameof(Reloads.DuringViewChange), "after overlapping reloads, the daemon uses the keys that it reports, and nodes with those keys form one view"),
-        Canary("canary-host-cancelled", nameof(Canaries.Cancelled), "Every iteration runs its checks. Deliberate bug: the main actor is cancelled first."),
-        Canary("canary-host-unobserved", nameof(Canaries.Unobserved), "No actor fails. Deliberate bug: an actor that is never awaited throws."),
+        CreateExhaustiveSuite("wakeups-signal", nameof(WakeUps.Signal), "a waiter never misses a signal that is raised while the signal is armed", 20_000),
+        CreateExhaustiveSuite("wakeups-reader", nameof(WakeUps.Reader), "a session reads each record of its groups once and in order, and never misses a wake-up", 100_000),
+        CreateExhaustiveSuite("wakeups-resume", nameof(WakeUps.Resume), "a watch that resumes after a disconnect reads each record once and in order, and never misses a wake-up", 100_000),
+        CreateExhaustiveSuite("wakeups-gate", nameof(WakeUps.Gate), "a closing stream limiter reports completion only when no stream is open, and admits no stream afterwards", 50_000),
+        CreateExhaustiveSuite("wakeups-mailbox", nameof(WakeUps.Mailbox), "the ring thread does not sleep while a message, a command or a leave request is pending", 300_000),
+        CreateExhaustiveSuite("wakeups-writer", nameof(WakeUps.Writer), "requests from several threads are written by one thread at a time, and none stays unwritten", 100_000),
+        CreateExhaustiveSuite("wakeups-receipts", nameof(WakeUps.Receipts), "when a receipt window ends, every message has had exactly one receipt, in send order", 300_000),
+        CreateSessionSuite("sessions-subscribe", nameof(Suites.Sessions.Subscribe), "a client that joins while the other node leaves or crashes becomes a member, gets its receipts, and sees the same messages as the other members"),
+        CreateSessionSuite("sessions-threads", nameof(Suites.Sessions.Threads), "sessions miss no event and never hang when they are preempted at accesses to state shared with the ring thread"),
+        CreateSessionSuite("sessions-cancel", nameof(Suites.Sessions.Cancel), "a client that crashes while sending is reported to the other members as process-down, and its session is cleaned up"),
+        CreateSessionSuite("sessions-vanish", nameof(Suites.Sessions.Vanish), "a client that disconnects while the daemon writes to it does not block other clients"),
+        CreateSessionSuite("sessions-stop", nameof(Suites.Sessions.Stop), "when the daemon stops, every session ends with a reason, every message has a response, and new sessions are rejected"),
+        CreateSessionSuite("sessions-stop-large", nameof(Suites.Sessions.StopLarge), "a session ends with a reason when the daemon stops, even if it is sending more bytes than the ring thread's queue holds"),
+        CreateSessionSuite("sessions-credit", nameof(Suites.Sessions.Credit), "the bytes in flight never exceed the flow control window, and all events arrive once the client grants credit"),
+        CreateSampledSuite(typeof(Suites.FastPathSessions), "lanes-end", nameof(Suites.FastPathSessions.End), "a session on the fast-path socket ends with all its receipts or with a reason, whichever side ends it, and is cleaned up"),
+        CreateClientSuite("client-dispose", nameof(Suites.Clients.Dispose), "disposing a client completes and leaves nothing pending, whatever happens to its connection"),
+        CreateClientSuite("client-cancel", nameof(Suites.Clients.CancelSend), "the outcome that a sender gets for a message matches what the group received"),
+        CreateClientSuite("client-stop", nameof(Suites.Clients.StopDaemon), "if the sender's daemon leaves, the outcome that the sender gets for a message matches what the other members received"),
+        CreateClientSuite("client-reconnect", nameof(Suites.Clients.Reconnect), "updates arrive once and in order, and an interruption is reported wherever updates may be missing"),
+        CreateSampledSuite(typeof(Reloads), "reload-view-change", nameof(Reloads.DuringViewChange), "after overlapping reloads, the daemon uses the keys that it reports, and nodes with those keys form one view"),
+        CreateCanarySuite("canary-host-cancelled", nameof(Canaries.Cancelled), "Every iteration runs its checks. Deliberate bug: the main actor is cancelled first."),
+        CreateCanarySuite("canary-host-unobserved", nameof(Canaries.Unobserved), "No actor fails. Deliberate bug: an actor that is never awaited throws."),
     ];
 
-    private static Suite Canary(string name, string method, string promise) => new()
+    private static Suite CreateCanarySuite(string name, string method, string property) => new()
     {
         Name = name,
-        Promise = promise,
-        Explore = SteeredAssemblies.Suite(typeof(Canaries), method),
+        CheckedProperty = property,
+        Explore = RewrittenAssemblies.GetSuite(typeof(Canaries), method),
         StepsMax = 20,
         MustFail = true,
     };
 
-    private static Suite Small(string name, string method, string promise, long within) => new()
+    private static Suite CreateExhaustiveSuite(string name, string method, string property, long exhaustedWithin) => new()
     {
         Name = name,
-        Promise = promise,
-        Explore = SteeredAssemblies.Suite(typeof(WakeUps), method),
+        CheckedProperty = property,
+        Explore = RewrittenAssemblies.GetSuite(typeof(WakeUps), method),
         Strategies = "dfs",
-        ExhaustedWithin = within,
+        ExhaustedWithin = exhaustedWithin,
     };
 
-    private static Suite Sessions(string name, string method, string promise) => Large(typeof(Suites.Sessions), name, method, promise);
+    private static Suite CreateSessionSuite(string name, string method, string property) => CreateSampledSuite(typeof(Suites.Sessions), name, method, property);
 
-    private static Suite Clients(string name, string method, string promise) => Large(typeof(Suites.Clients), name, method, promise);
+    private static Suite CreateClientSuite(string name, string method, string property) => CreateSampledSuite(typeof(Suites.Clients), name, method, property);
 
-    private static Suite Large(Type type, string name, string method, string promise) => new()
+    private static Suite CreateSampledSuite(Type type, string name, string method, string property) => new()
     {
         Name = name,
-        Promise = promise,
-        Explore = SteeredAssemblies.Suite(type, method),
-        StepsMax = SessionSteps,
+        CheckedProperty = property,
+        Explore = RewrittenAssemblies.GetSuite(type, method),
+        StepsMax = SessionStepsMax,
         LivenessSteps = 20_000,
     };
 }

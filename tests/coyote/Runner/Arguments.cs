@@ -9,22 +9,22 @@ internal sealed class UsageException(string message) : Exception(message);
 /// <summary>The runner's parsed command-line arguments.</summary>
 internal sealed class Arguments
 {
-    private static readonly string[] WithValue = ["suite", "iterations", "seconds", "exhaust", "strategy", "seed", "jobs", "steps", "explorer", "replay", "regressions"];
-    private static readonly string[] Alone = ["list", "canary", "shrink", "json", "all-failures", "no-shrink", "help"];
+    private static readonly string[] OptionsWithValue = ["suite", "iterations", "seconds", "exhaust", "strategy", "seed", "jobs", "steps", "explorer", "replay", "regressions"];
+    private static readonly string[] Flags = ["list", "canary", "shrink", "json", "all-failures", "no-shrink", "help"];
 
     private const long IterationsDefault = 1000;
 
     private readonly Dictionary<string, string> _values = [];
 
     /// <summary>Parses the command line. Returns null for an unknown option, a missing value or --help.</summary>
-    public static Arguments? Parse(string[] words)
+    public static Arguments? Parse(string[] args)
     {
         var arguments = new Arguments();
-        for (var i = 0; i < words.Length; i++)
+        for (var i = 0; i < args.Length; i++)
         {
-            var name = words[i].StartsWith("--", StringComparison.Ordinal) ? words[i][2..] : "";
-            if (Alone.Contains(name)) arguments._values[name] = "";
-            else if (WithValue.Contains(name) && i + 1 < words.Length) arguments._values[name] = words[++i];
+            var name = args[i].StartsWith("--", StringComparison.Ordinal) ? args[i][2..] : "";
+            if (Flags.Contains(name)) arguments._values[name] = "";
+            else if (OptionsWithValue.Contains(name) && i + 1 < args.Length) arguments._values[name] = args[++i];
             else return null;
         }
         return arguments.Has("help") ? null : arguments;
@@ -32,64 +32,64 @@ internal sealed class Arguments
 
     public bool Has(string name) => _values.ContainsKey(name);
 
-    public string? Text(string name) => _values.GetValueOrDefault(name);
+    public string? GetText(string name) => _values.GetValueOrDefault(name);
 
-    public long Number(string name, long otherwise)
+    public long GetNumber(string name, long defaultValue)
     {
-        if (Text(name) is not { } text) return otherwise;
+        if (GetText(name) is not { } text) return defaultValue;
         return long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
             ? number
             : throw new UsageException($"--{name} {text}: expected a non-negative integer");
     }
 
     /// <summary>Returns the suites selected by --suite. Without that option, returns all suites except the canaries, which are meant to fail.</summary>
-    public IReadOnlyList<Suite> Choose(IReadOnlyList<Suite> known)
+    public IReadOnlyList<Suite> SelectSuites(IReadOnlyList<Suite> known)
     {
-        if (Text("suite") is not { } names) return [.. known.Where(suite => !suite.MustFail)];
+        if (GetText("suite") is not { } names) return [.. known.Where(suite => !suite.MustFail)];
         var chosen = new List<Suite>();
         foreach (var name in names.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
-            var fitting = known.Where(suite => name.EndsWith('*') ? suite.Name.StartsWith(name[..^1], StringComparison.Ordinal) : suite.Name == name).ToList();
-            if (fitting.Count == 0) throw new UsageException($"--suite {name}: unknown suite. Valid suites: {string.Join(", ", known.Select(suite => suite.Name))}");
-            chosen.AddRange(fitting.Except(chosen));
+            var matching = known.Where(suite => name.EndsWith('*') ? suite.Name.StartsWith(name[..^1], StringComparison.Ordinal) : suite.Name == name).ToList();
+            if (matching.Count == 0) throw new UsageException($"--suite {name}: unknown suite. Valid suites: {string.Join(", ", known.Select(suite => suite.Name))}");
+            chosen.AddRange(matching.Except(chosen));
         }
         return chosen;
     }
 
     /// <summary>Returns whether the suite's exhaustive search must run to completion, regardless of --iterations. It need not with --strategy, --seconds or a lower --exhaust limit, or on Coyote, which cannot search exhaustively.</summary>
     public bool MustBeExhausted(Suite suite) =>
-        suite.ExhaustedWithin > 0 && suite.ExhaustedWithin <= Number("exhaust", long.MaxValue) && !Has("strategy") && !Has("seconds") && Explorer() is ScheduleExplorer;
+        suite.ExhaustedWithin > 0 && suite.ExhaustedWithin <= GetNumber("exhaust", long.MaxValue) && !Has("strategy") && !Has("seconds") && SelectExplorer() is ScheduleExplorer;
 
     /// <summary>Returns the suite's options with the command-line overrides applied.</summary>
-    public ExploreOptions Apply(Suite suite)
+    public ExploreOptions BuildOptions(Suite suite)
     {
         var options = suite.Options;
-        var seconds = Number("seconds", 0);
-        var iterations = MustBeExhausted(suite) ? suite.ExhaustedWithin : Number("iterations", seconds > 0 ? long.MaxValue / 2 : IterationsDefault);
+        var seconds = GetNumber("seconds", 0);
+        var iterations = MustBeExhausted(suite) ? suite.ExhaustedWithin : GetNumber("iterations", seconds > 0 ? long.MaxValue / 2 : IterationsDefault);
         return options with
         {
             Iterations = iterations,
             TimeMax = seconds > 0 ? TimeSpan.FromSeconds(seconds) : null,
-            Seed = (ulong)Number("seed", 1),
-            Jobs = (int)Math.Clamp(Number("jobs", Environment.ProcessorCount), 1, 1024),
-            StepsMax = (int)Math.Min(Number("steps", options.StepsMax), int.MaxValue / 2),
+            Seed = (ulong)GetNumber("seed", 1),
+            Jobs = (int)Math.Clamp(GetNumber("jobs", Environment.ProcessorCount), 1, 1024),
+            StepsMax = (int)Math.Min(GetNumber("steps", options.StepsMax), int.MaxValue / 2),
             StopAtFailure = !Has("all-failures"),
             ShrinkRunsMax = Has("no-shrink") ? 0 : options.ShrinkRunsMax,
-            Strategies = Strategies(options.Strategies),
+            Strategies = SelectStrategies(options.Strategies),
         };
     }
 
     /// <summary>Returns the back end selected by --explorer, or the default one.</summary>
-    public IExplorer Explorer()
+    public IExplorer SelectExplorer()
     {
-        var name = Text("explorer") ?? Explorers.All[0].Name;
+        var name = GetText("explorer") ?? Explorers.All[0].Name;
         return Explorers.All.FirstOrDefault(explorer => explorer.Name == name)
             ?? throw new UsageException($"--explorer {name}: unknown explorer. Valid explorers: {string.Join(", ", Explorers.All.Select(explorer => explorer.Name))}");
     }
 
-    private IReadOnlyList<StrategyChoice> Strategies(IReadOnlyList<StrategyChoice> otherwise)
+    private IReadOnlyList<StrategyChoice> SelectStrategies(IReadOnlyList<StrategyChoice> defaultValue)
     {
-        if (Text("strategy") is not { } names) return otherwise;
+        if (GetText("strategy") is not { } names) return defaultValue;
         return StrategyChoice.Parse(names) ?? throw new UsageException($"--strategy {names}: unknown strategy. Valid strategies: random, pctD, pos, delayD, dfs, dfsD, coverage, portfolio, where D is a positive integer");
     }
 }

@@ -19,11 +19,11 @@ internal sealed class CampaignRun(Arguments arguments)
 
     public int Run(IReadOnlyList<Suite> known)
     {
-        var chosen = arguments.Choose(known);
+        var chosen = arguments.SelectSuites(known);
         if (chosen.Count == 0) throw new UsageException("no suites found: build the runner together with the suite projects in tests/coyote");
-        var explorer = arguments.Explorer();
+        var explorer = arguments.SelectExplorer();
         ReplayRegressions(known, chosen);
-        foreach (var suite in chosen) One(suite, explorer);
+        foreach (var suite in chosen) ExploreSuite(suite, explorer);
         if (arguments.Has("json"))
         {
             Console.WriteLine(new JsonObject { ["passed"] = _passed, ["failed"] = _failed, ["skipped"] = 0, ["regressions"] = _regressions, ["suites"] = _reports }.ToJsonString(Indented));
@@ -34,35 +34,35 @@ internal sealed class CampaignRun(Arguments arguments)
         return _failed > 0 ? 1 : 0;
     }
 
-    private void One(Suite suite, IExplorer explorer)
+    private void ExploreSuite(Suite suite, IExplorer explorer)
     {
-        var options = arguments.Apply(suite);
+        var options = arguments.BuildOptions(suite);
         var result = explorer.Run(suite.Explore, options);
         _iterations += result.Iterations;
         _schedules += result.DistinctSchedules;
-        var complaint = Complaint(suite, result);
-        if (complaint is null) _passed++;
+        var failureReason = FindFailureReason(suite, result);
+        if (failureReason is null) _passed++;
         else _failed++;
 
         var report = JsonNode.Parse(result.ToJson())!.AsObject(); // ToJson always produces a JSON object
         report["suite"] = suite.Name;
-        report["complaint"] = complaint;
+        report["complaint"] = failureReason;
         _reports.Add(report);
-        Say($"{(complaint is null ? "ok    " : "FAILED")} {suite.Name}: {result}");
-        if (complaint is null) return;
-        Say($"       {complaint}");
+        PrintUnlessJson($"{(failureReason is null ? "ok    " : "FAILED")} {suite.Name}: {result}");
+        if (failureReason is null) return;
+        PrintUnlessJson($"       {failureReason}");
         foreach (var failure in result.Failures)
         {
-            Say($"       replay: --suite {suite.Name} --replay \"{failure.Shrunk ?? failure.Trace}\"{(arguments.Text("steps") is { } steps ? $" --steps {steps}" : "")}");
-            if (failure.Shrunk is not null) Say($"       original trace ({failure.Trace.Decisions.Count} choices): \"{failure.Trace}\"");
-            Say(Indent(failure.Details));
+            PrintUnlessJson($"       replay: --suite {suite.Name} --replay \"{failure.Shrunk ?? failure.Trace}\"{(arguments.GetText("steps") is { } steps ? $" --steps {steps}" : "")}");
+            if (failure.Shrunk is not null) PrintUnlessJson($"       original trace ({failure.Trace.Decisions.Count} choices): \"{failure.Trace}\"");
+            PrintUnlessJson(Indent(failure.Details));
         }
     }
 
     /// <summary>Returns the reason why the suite failed, or null if it passed.</summary>
-    private string? Complaint(Suite suite, ExploreResult result)
+    private string? FindFailureReason(Suite suite, ExploreResult result)
     {
-        if (result.Failures.Count > 0) return $"{result.Failures.Count} distinct failures; the suite's property is: {suite.Promise}";
+        if (result.Failures.Count > 0) return $"{result.Failures.Count} distinct failures; the suite's property is: {suite.CheckedProperty}";
         if (result.Iterations > 0 && result.CutOff == result.Iterations) return $"the step bound cut off all {result.Iterations} iterations, so none reached its final checks";
         if (!arguments.MustBeExhausted(suite) || result.Search is not { } search) return null;
         if (!search.IsExhausted) return $"the exhaustive search did not finish within {suite.ExhaustedWithin} iterations";
@@ -71,25 +71,25 @@ internal sealed class CampaignRun(Arguments arguments)
 
     private void ReplayRegressions(IReadOnlyList<Suite> known, IReadOnlyList<Suite> chosen)
     {
-        foreach (var (name, trace) in Regressions.Read(arguments.Text("regressions")))
+        foreach (var (name, trace) in Regressions.Read(arguments.GetText("regressions")))
         {
             if (known.FirstOrDefault(suite => suite.Name == name) is not { } suite)
             {
                 _failed++;
-                SayOfRegression($"FAILED regression of {name}: unknown suite");
+                ReportRegressionFailure($"FAILED regression of {name}: unknown suite");
                 continue;
             }
             if (!chosen.Contains(suite)) continue;
-            var result = new ScheduleExplorer().Replay(suite.Explore, trace, arguments.Apply(suite));
+            var result = new ScheduleExplorer().Replay(suite.Explore, trace, arguments.BuildOptions(suite));
             if (result.Failure is { } failure)
             {
                 _failed++;
-                SayOfRegression($"FAILED regression of {name}: {failure.Message}; --suite {name} --replay \"{trace}\"\n{Indent(failure.Details)}");
+                ReportRegressionFailure($"FAILED regression of {name}: {failure.Message}; --suite {name} --replay \"{trace}\"\n{Indent(failure.Details)}");
             }
-            else if (result.Left is { } left)
+            else if (result.Divergence is { } divergence)
             {
                 _failed++;
-                SayOfRegression($"FAILED regression of {name}: the trace no longer matches the suite ({left}), so it checks nothing. Record a new trace or delete the line. \"{trace}\"");
+                ReportRegressionFailure($"FAILED regression of {name}: the trace no longer matches the suite ({divergence}), so it checks nothing. Record a new trace or delete the line. \"{trace}\"");
             }
             else
             {
@@ -98,13 +98,13 @@ internal sealed class CampaignRun(Arguments arguments)
         }
     }
 
-    private void SayOfRegression(string line)
+    private void ReportRegressionFailure(string line)
     {
         _regressions.Add(line);
-        Say(line);
+        PrintUnlessJson(line);
     }
 
-    private void Say(string line)
+    private void PrintUnlessJson(string line)
     {
         if (!arguments.Has("json")) Console.WriteLine(line);
     }

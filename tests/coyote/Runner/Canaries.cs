@@ -3,7 +3,7 @@ using Membership.Explorer;
 namespace Membership.Exploration;
 
 /// <summary>Canary suites: models with a deliberate bug. If a run does not find these bugs, the explorer's failure detection is broken.</summary>
-public sealed class Canaries : ISuites
+public sealed class Canaries : ISuiteProvider
 {
     private const int Clients = 2;
 
@@ -13,7 +13,7 @@ public sealed class Canaries : ISuites
         new Suite
         {
             Name = "canary-lost-update",
-            Promise = "Two clients that each increment a register leave 2 in it. Deliberate bug: both may read before either writes.",
+            CheckedProperty = "Two clients that each increment a register leave 2 in it. Deliberate bug: both may read before either writes.",
             Explore = LostUpdate,
             StepsMax = 20,
             MustFail = true,
@@ -21,8 +21,8 @@ public sealed class Canaries : ISuites
         new Suite
         {
             Name = "canary-never-cooled",
-            Promise = "Every request eventually gets a response. Deliberate bug: the server loses a request that arrives before it has started.",
-            Explore = Forgotten,
+            CheckedProperty = "Every request eventually gets a response. Deliberate bug: the server loses a request that arrives before it has started.",
+            Explore = LostRequest,
             StepsMax = 50,
             LivenessSteps = 100,
             MustFail = true,
@@ -30,8 +30,8 @@ public sealed class Canaries : ISuites
         new Suite
         {
             Name = "canary-throws",
-            Promise = "No exception is thrown. Deliberate bug: one of the sixteen options of a data choice throws.",
-            Explore = Throws,
+            CheckedProperty = "No exception is thrown. Deliberate bug: one of the sixteen options of a data choice throws.",
+            Explore = ThrowOnOneOption,
             StepsMax = 20,
             MustFail = true,
         },
@@ -43,7 +43,7 @@ public sealed class Canaries : ISuites
         Span<int> read = stackalloc int[Clients];
         Span<int> done = stackalloc int[Clients];
         Span<int> enabled = stackalloc int[Clients];
-        while (Enabled(done, enabled) is > 0 and var count)
+        while (CollectEnabledClients(done, enabled) is > 0 and var count)
         {
             var client = enabled[exploration.PickNext(enabled[..count])];
             if (done[client]++ == 0) read[client] = register;
@@ -53,7 +53,7 @@ public sealed class Canaries : ISuites
         exploration.Assert(register == Clients, $"an update was lost: the register holds {register}");
     }
 
-    private static int Enabled(ReadOnlySpan<int> done, Span<int> enabled)
+    private static int CollectEnabledClients(ReadOnlySpan<int> done, Span<int> enabled)
     {
         var count = 0;
         for (var client = 0; client < done.Length; client++)
@@ -63,32 +63,32 @@ public sealed class Canaries : ISuites
         return count;
     }
 
-    private static void Forgotten(IExploration exploration)
+    private static void LostRequest(IExploration exploration)
     {
         const int client = 0, server = 1, clock = 2;
         int[] actors = [client, server, clock];
-        var (hasAsked, hasStarted, isKnown) = (false, false, false);
+        var (hasSentRequest, hasStarted, serverHasRequest) = (false, false, false);
         while (true)
         {
             switch (actors[exploration.PickNext(actors)])
             {
-                case client when !hasAsked:
-                    hasAsked = true;
-                    isKnown = hasStarted;
+                case client when !hasSentRequest:
+                    hasSentRequest = true;
+                    serverHasRequest = hasStarted;
                     exploration.Hot("answer");
                     break;
                 case server:
                     hasStarted = true;
-                    if (isKnown) exploration.Cold("answer");
+                    if (serverHasRequest) exploration.Cold("answer");
                     break;
                 default:
                     break;
             }
-            exploration.Observe((hasAsked ? 1UL : 0) + (hasStarted ? 2UL : 0) + (isKnown ? 4UL : 0));
+            exploration.Observe((hasSentRequest ? 1UL : 0) + (hasStarted ? 2UL : 0) + (serverHasRequest ? 4UL : 0));
         }
     }
 
-    private static void Throws(IExploration exploration)
+    private static void ThrowOnOneOption(IExploration exploration)
     {
         if (exploration.NextInteger(16) == 11) throw new InvalidOperationException("deliberate exception for option eleven");
     }

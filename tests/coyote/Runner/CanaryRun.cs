@@ -10,13 +10,13 @@ internal sealed class CanaryRun(Arguments arguments)
 
     public int Run(IReadOnlyList<Suite> known)
     {
-        var explorer = arguments.Explorer();
+        var explorer = arguments.SelectExplorer();
         var (passed, failed) = (0, 0);
         foreach (var suite in known.Where(suite => suite.MustFail))
         {
-            var complaint = Complaint(suite, explorer.Run(suite.Explore, arguments.Apply(suite)), out var found);
-            Console.WriteLine(complaint is null ? $"ok     {suite.Name}: found the expected failure: {found}" : $"FAILED {suite.Name}: {complaint}");
-            if (complaint is null) passed++;
+            var failureReason = FindFailureReason(suite, explorer.Run(suite.Explore, arguments.BuildOptions(suite)), out var found);
+            Console.WriteLine(failureReason is null ? $"ok     {suite.Name}: found the expected failure: {found}" : $"FAILED {suite.Name}: {failureReason}");
+            if (failureReason is null) passed++;
             else failed++;
         }
         if (passed + failed == 0) Console.WriteLine("FAILED: no canary suite was found, so failure detection is untested");
@@ -24,13 +24,13 @@ internal sealed class CanaryRun(Arguments arguments)
         return passed > 0 && failed == 0 ? 0 : 1;
     }
 
-    private static string? Complaint(Suite suite, ExploreResult result, out Failure? found)
+    private static string? FindFailureReason(Suite suite, ExploreResult result, out Failure? found)
     {
         found = result.Failures is [var first, ..] ? first : null;
         if (found is null) return $"the deliberate bug was not found in {result.Iterations} iterations: failure detection is broken";
-        var least = found.Shrunk ?? found.Trace;
-        var again = new ScheduleExplorer().Replay(suite.Explore, Trace.Parse(least.ToString()), suite.Options);
-        if (again.Failure?.Identity != found.Identity) return $"the trace \"{least}\" does not reproduce \"{found.Message}\"";
-        return least.Decisions.Count > ChoicesMax ? $"the trace \"{least}\" should have been shrunk to at most {ChoicesMax} choices" : null;
+        var shortestTrace = found.Shrunk ?? found.Trace;
+        var replay = new ScheduleExplorer().Replay(suite.Explore, Trace.Parse(shortestTrace.ToString()), suite.Options);
+        if (replay.Failure?.Identity != found.Identity) return $"the trace \"{shortestTrace}\" does not reproduce \"{found.Message}\"";
+        return shortestTrace.Decisions.Count > ChoicesMax ? $"the trace \"{shortestTrace}\" should have been shrunk to at most {ChoicesMax} choices" : null;
     }
 }

@@ -5,7 +5,7 @@ namespace Membership.Exploration;
 /// <summary>The command-line runner for the schedule exploration suites.</summary>
 internal static class Program
 {
-    private const int Usage = 64;
+    private const int UsageExitCode = 64;
 
     private const string Help = """
         (no options)                               replay every regression trace, then explore every suite
@@ -31,28 +31,28 @@ internal static class Program
         if (Arguments.Parse(args) is not { } arguments)
         {
             Console.Error.WriteLine(Help);
-            return Usage;
+            return UsageExitCode;
         }
         var known = SuiteFinder.Find();
         try
         {
-            if (arguments.Has("list")) return List(known);
+            if (arguments.Has("list")) return ListSuites(known);
             if (arguments.Has("canary")) return new CanaryRun(arguments).Run(known);
             return arguments.Has("replay") ? new ReplayRun(arguments).Run(known) : new CampaignRun(arguments).Run(known);
         }
-        catch (UsageException mistake)
+        catch (UsageException error)
         {
-            Console.Error.WriteLine(mistake.Message);
-            return Usage;
+            Console.Error.WriteLine(error.Message);
+            return UsageExitCode;
         }
     }
 
-    private static int List(IReadOnlyList<Explorer.Suite> known)
+    private static int ListSuites(IReadOnlyList<Explorer.Suite> known)
     {
         foreach (var suite in known)
         {
             Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{suite.Name}  ({suite.Strategies}, up to {suite.StepsMax} steps{(suite.MustFail ? ", must fail" : "")})"));
-            Console.WriteLine($"    {suite.Promise}");
+            Console.WriteLine($"    {suite.CheckedProperty}");
         }
         return 0;
     }

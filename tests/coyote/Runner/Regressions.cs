@@ -12,14 +12,14 @@ internal static class Regressions
     {
         path ??= Path.Combine(AppContext.BaseDirectory, FileName);
         if (!File.Exists(path)) throw new UsageException($"regressions file not found: {path}. It lists traces that failed in the past, one \"SUITE TRACE\" per line");
-        var number = 0;
+        var lineNumber = 0;
         foreach (var line in File.ReadLines(path))
         {
-            number++;
+            lineNumber++;
             var text = line.Split('#')[0].Trim();
             if (text.Length == 0) continue;
             var name = text.Split(' ')[0];
-            if (!Trace.TryParse(text[name.Length..], out var trace, out var error)) throw new UsageException($"{path}:{number}: {error}");
+            if (!Trace.TryParse(text[name.Length..], out var trace, out var error)) throw new UsageException($"{path}:{lineNumber}: {error}");
             yield return (name, trace);
         }
     }

@@ -7,12 +7,12 @@ internal sealed class ReplayRun(Arguments arguments)
 {
     public int Run(IReadOnlyList<Suite> known)
     {
-        if (arguments.Text("suite") is null || arguments.Choose(known) is not [var suite]) throw new UsageException("--replay requires --suite with exactly one suite");
-        if (!Trace.TryParse(arguments.Text("replay")!, out var trace, out var error)) throw new UsageException($"--replay: {error}"); // not null, because this mode runs only with --replay
-        var options = arguments.Apply(suite);
+        if (arguments.GetText("suite") is null || arguments.SelectSuites(known) is not [var suite]) throw new UsageException("--replay requires --suite with exactly one suite");
+        if (!Trace.TryParse(arguments.GetText("replay")!, out var trace, out var error)) throw new UsageException($"--replay: {error}"); // not null, because this mode runs only with --replay
+        var options = arguments.BuildOptions(suite);
         var explorer = new ScheduleExplorer();
         var result = explorer.Replay(suite.Explore, trace, options, Console.WriteLine);
-        if (result.Left is { } left) Console.WriteLine($"the trace does not match the test: {left}; from there on, the first option was always chosen");
+        if (result.Divergence is { } divergence) Console.WriteLine($"the trace does not match the test: {divergence}; from there on, the first option was always chosen");
         if (result.Failure is not { } failure)
         {
             Console.WriteLine($"{suite.Name}: no failure in {result.Steps} steps");
@@ -26,8 +26,8 @@ internal sealed class ReplayRun(Arguments arguments)
     private static void Shrink(Suite suite, ExploreOptions options, Failure failure)
     {
         var shrinker = new Shrinker(suite.Explore, options, failure);
-        var least = shrinker.Shrink();
-        Console.WriteLine($"shrank the trace from {failure.Trace.Decisions.Count} to {least.Decisions.Count} choices in {shrinker.Runs} runs:");
-        Console.WriteLine($"--suite {suite.Name} --replay \"{least}\"");
+        var shrunk = shrinker.Shrink();
+        Console.WriteLine($"shrank the trace from {failure.Trace.Decisions.Count} to {shrunk.Decisions.Count} choices in {shrinker.Runs} runs:");
+        Console.WriteLine($"--suite {suite.Name} --replay \"{shrunk}\"");
     }
 }

@@ -12,11 +12,11 @@ internal static class SuiteFinder
             .Order(StringComparer.Ordinal)
             .Select(path => Assembly.Load(AssemblyName.GetAssemblyName(path)))
             .SelectMany(assembly => assembly.GetExportedTypes())
-            .Where(type => typeof(ISuites).IsAssignableFrom(type) && type is { IsAbstract: false, IsInterface: false })
+            .Where(type => typeof(ISuiteProvider).IsAssignableFrom(type) && type is { IsAbstract: false, IsInterface: false })
             .OrderBy(type => type.FullName, StringComparer.Ordinal)
-            .SelectMany(type => ((ISuites)Activator.CreateInstance(type)!).All) // ISuiteProvider requires a public parameterless constructor
+            .SelectMany(type => ((ISuiteProvider)Activator.CreateInstance(type)!).All) // ISuiteProvider requires a public parameterless constructor
             .ToList();
-        var twice = suites.GroupBy(suite => suite.Name).FirstOrDefault(group => group.Count() > 1);
-        return twice is null ? suites : throw new InvalidOperationException($"two suites are named {twice.Key}; suite names must be unique");
+        var duplicate = suites.GroupBy(suite => suite.Name).FirstOrDefault(group => group.Count() > 1);
+        return duplicate is null ? suites : throw new InvalidOperationException($"two suites are named {duplicate.Key}; suite names must be unique");
     }
 }

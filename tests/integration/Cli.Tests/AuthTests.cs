@@ -12,10 +12,10 @@ public sealed class AuthTests : IDisposable
     public void Dispose() => _scratch.Dispose();
 
     [Fact]
-    public async Task Whoami_says_who_one_is_and_why()
+    public async Task Whoami_prints_identity_role_and_the_rule_that_granted_it()
     {
-        var run = await MbrRun.Of(FakeConnector.To(new FakeDaemon()), "auth", "whoami");
-        var json = (await MbrRun.Of(FakeConnector.To(new FakeDaemon()), "auth", "whoami", "--json")).Json;
+        var run = await MbrRun.WithDaemons(FakeConnector.To(new FakeDaemon()), "auth", "whoami");
+        var json = (await MbrRun.WithDaemons(FakeConnector.To(new FakeDaemon()), "auth", "whoami", "--json")).Json;
 
         Assert.Equal((0, "uid:0 pid:1 has the role admin: root is admin\n"), (run.ExitCode, run.Output));
         Assert.Equal("admin", json.GetProperty("role").GetString());
@@ -27,33 +27,33 @@ public sealed class AuthTests : IDisposable
     [InlineData("membership.v1.AdminService/SetVotes", "membership.v1.AdminService/SetVotes")]
     [InlineData("quorum set-votes", "membership.v1.AdminService/SetVotes")]
     [InlineData("status", "membership.v1.MembershipService/GetStatus")]
-    public async Task Can_i_takes_methods_and_commands(string asked, string method)
+    public async Task Can_i_accepts_grpc_methods_and_mbr_commands(string methodOrCommand, string method)
     {
-        string? heard = null;
-        var daemon = new FakeDaemon { WhoAmI = request => Answer(heard = request.Can, allowed: true) };
+        string? receivedMethod = null;
+        var daemon = new FakeDaemon { WhoAmI = request => CreateResponse(receivedMethod = request.Can, allowed: true) };
 
-        var run = await MbrRun.Of(FakeConnector.To(daemon), ["auth", "can-i", .. asked.Split(' ')]);
+        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), ["auth", "can-i", .. methodOrCommand.Split(' ')]);
 
-        Assert.Equal((0, method), (run.ExitCode, heard));
+        Assert.Equal((0, method), (run.ExitCode, receivedMethod));
         Assert.StartsWith($"yes: {method} requires the role admin; cert:x has the role read", run.Output, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Can_i_exits_with_5_for_no_and_64_for_what_is_no_call()
+    public async Task Can_i_exits_5_if_denied_and_64_for_an_unknown_command()
     {
-        var daemon = new FakeDaemon { WhoAmI = request => Answer(request.Can, allowed: false) };
+        var daemon = new FakeDaemon { WhoAmI = request => CreateResponse(request.Can, allowed: false) };
 
-        var no = await MbrRun.Of(FakeConnector.To(daemon), "auth", "can-i", "node", "stop", "--json");
-        var nonsense = await MbrRun.Of(FakeConnector.To(daemon), "auth", "can-i", "fly");
+        var denied = await MbrRun.WithDaemons(FakeConnector.To(daemon), "auth", "can-i", "node", "stop", "--json");
+        var unknownCommand = await MbrRun.WithDaemons(FakeConnector.To(daemon), "auth", "can-i", "fly");
 
-        Assert.Equal(5, no.ExitCode);
-        Assert.False(no.Json.GetProperty("allowed").GetBoolean());
-        Assert.Equal("admin", no.Json.GetProperty("needed").GetString());
-        Assert.Equal(64, nonsense.ExitCode);
+        Assert.Equal(5, denied.ExitCode);
+        Assert.False(denied.Json.GetProperty("allowed").GetBoolean());
+        Assert.Equal("admin", denied.Json.GetProperty("needed").GetString());
+        Assert.Equal(64, unknownCommand.ExitCode);
     }
 
     [Fact]
-    public async Task An_authority_and_what_it_issues_are_good_for_tls_and_secret()
+    public async Task Ca_issues_valid_tls_certificates_with_owner_only_key_files()
     {
         var folder = _scratch["pki"];
         Assert.Equal(0, (await Run("ca", "init", "--dir", folder)).ExitCode);
@@ -75,7 +75,7 @@ public sealed class AuthTests : IDisposable
     }
 
     [Fact]
-    public async Task The_list_tells_what_each_certificate_is_for_and_when_it_ends()
+    public async Task Ca_list_shows_the_purpose_and_expiry_of_each_certificate()
     {
         var folder = _scratch["pki"];
         await Run("ca", "init", "--dir", folder);
@@ -94,19 +94,19 @@ public sealed class AuthTests : IDisposable
     [InlineData(-400, 65)]   // a host whose clock starts in the past
     [InlineData(-1, 0)]
     [InlineData(3651, 65)]
-    public async Task An_authority_that_is_not_in_force_is_named_with_the_clock(int days, int exitCode)
+    public async Task Ca_issue_outside_the_ca_validity_period_fails_and_shows_the_host_clock(int days, int exitCode)
     {
         await Run("ca", "init", "--dir", _scratch["pki"]);
 
-        var run = await MbrRun.With(new MbrSetup(new FakeConnector()) { Time = new OtherClock(TimeSpan.FromDays(days)) }, "ca", "issue", "x", "--dir", _scratch["pki"]);
+        var run = await MbrRun.WithSetup(new MbrSetup(new FakeConnector()) { Time = new OffsetClock(TimeSpan.FromDays(days)) }, "ca", "issue", "x", "--dir", _scratch["pki"]);
 
         Assert.Equal(exitCode, run.ExitCode);
         if (exitCode != 0) Assert.Matches("^MB1610 the CA certificate in .* is valid from .* UTC to .* UTC, but this host's clock shows ", run.Error);
     }
 
-    private sealed class OtherClock(TimeSpan off) : TimeProvider
+    private sealed class OffsetClock(TimeSpan offset) : TimeProvider
     {
-        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + off;
+        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + offset;
     }
 
     [Theory]
@@ -118,23 +118,23 @@ public sealed class AuthTests : IDisposable
     [InlineData(74, "MB1603", "ca", "list", "--dir", "NOWHERE")]
     [InlineData(74, "MB1601", "ca", "init", "--dir", "PKI")]
     [InlineData(74, "MB1601", "ca", "issue", "ca", "--dir", "PKI")]
-    public async Task Mistakes_are_named_and_nothing_is_overwritten(int exitCode, string code, params string[] arguments)
+    public async Task Invalid_ca_commands_report_an_error_code_and_keep_the_ca_key(int exitCode, string code, params string[] arguments)
     {
         await Run("ca", "init", "--dir", _scratch["pki"]);
         var before = await File.ReadAllTextAsync(Path.Combine(_scratch["pki"], "ca.key"));
 
-        var run = await Run([.. arguments.Select(word => word switch { "PKI" => _scratch["pki"], "NOWHERE" => _scratch["nowhere"], _ => word })]);
+        var run = await Run([.. arguments.Select(argument => argument switch { "PKI" => _scratch["pki"], "NOWHERE" => _scratch["nowhere"], _ => argument })]);
 
         Assert.Equal((exitCode, code), (run.ExitCode, run.Error.Split(' ')[0]));
         Assert.Equal(before, await File.ReadAllTextAsync(Path.Combine(_scratch["pki"], "ca.key")));
     }
 
     [Fact]
-    public async Task A_remote_daemon_needs_all_three_files_by_options_or_environment()
+    public async Task Remote_daemon_requires_three_tls_files_from_options_or_environment()
     {
         var none = await Run("status", "--socket", "https://127.0.0.1:1");
         var some = await Run("status", "--socket", "https://127.0.0.1:1", "--tls-ca", "ca.pem");
-        var missing = await MbrRun.With(new MbrSetup(new Run.DaemonConnector(static _ => null))
+        var missing = await MbrRun.WithSetup(new MbrSetup(new Run.DaemonConnector(static _ => null))
         {
             Environment = new() { ["MBR_SOCKET"] = "https://127.0.0.1:1", ["MBR_TLS_CA"] = _scratch["ca"], ["MBR_TLS_CERT"] = _scratch["c"], ["MBR_TLS_KEY"] = _scratch["k"] },
         }, "status");
@@ -150,20 +150,20 @@ public sealed class AuthTests : IDisposable
     [InlineData("MBR_TLS_CA")]
     [InlineData("MBR_TLS_CERT")]
     [InlineData("MBR_TLS_KEY")]
-    public async Task A_daemon_of_this_machine_is_reached_although_only_some_of_the_files_are_named(string variable)
+    public async Task Incomplete_tls_settings_affect_only_remote_connections(string variable)
     {
         var setup = new MbrSetup(FakeConnector.To(new FakeDaemon())) { Environment = new() { [variable] = _scratch["one"] } };
 
-        var local = await MbrRun.With(setup, "auth", "whoami");
-        var remote = await MbrRun.With(setup, "auth", "whoami", "--socket", "https://127.0.0.1:1");
+        var local = await MbrRun.WithSetup(setup, "auth", "whoami");
+        var remote = await MbrRun.WithSetup(setup, "auth", "whoami", "--socket", "https://127.0.0.1:1");
 
         Assert.True(local.ExitCode == 0, local.Error);
         Assert.Equal((64, "MB1210"), (remote.ExitCode, remote.Error.Split(' ')[0]));
     }
 
-    private static WhoAmIResponse Answer(string can, bool allowed) =>
+    private static WhoAmIResponse CreateResponse(string can, bool allowed) =>
         new() { Identity = "cert:x", Role = Role.Read, Because = $"asked about {can}", Allowed = allowed, Needed = Role.Admin };
 
     // Uses the real clock, because certificate validity is checked against the host's time.
-    private static Task<MbrRun> Run(params string[] arguments) => MbrRun.With(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System }, arguments);
+    private static Task<MbrRun> Run(params string[] arguments) => MbrRun.WithSetup(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System }, arguments);
 }

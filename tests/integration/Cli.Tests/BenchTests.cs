@@ -15,16 +15,16 @@ public sealed class BenchTests
         for (long value = 1; value <= 100_000; value++)
             histogram.Add(value * 37);
 
-        foreach (var (share, exact) in (ReadOnlySpan<(double, double)>)[(0.5, 50_000 * 37), (0.99, 99_000 * 37), (0.999, 99_900 * 37)])
+        foreach (var (quantile, exact) in (ReadOnlySpan<(double, double)>)[(0.5, 50_000 * 37), (0.99, 99_000 * 37), (0.999, 99_900 * 37)])
         {
-            Assert.InRange(histogram.Percentile(share), exact, exact * 1.016);
+            Assert.InRange(histogram.Percentile(quantile), exact, exact * 1.016);
         }
         Assert.Equal(100_000 * 37, histogram.Percentile(1));
         Assert.Equal(100_000 * 37, histogram.MaxNs);
     }
 
     [Fact]
-    public void Small_values_are_exact_and_huge_ones_fit()
+    public void Histogram_records_small_values_exactly_and_accepts_extreme_values()
     {
         var histogram = new LatencyHistogram();
         histogram.Add(3);
@@ -38,7 +38,7 @@ public sealed class BenchTests
     }
 
     [Fact]
-    public async Task A_paced_sender_sends_nothing_before_it_is_due_and_what_falls_due_within_a_millisecond_together()
+    public async Task Paced_sender_never_sends_early_and_batches_messages_due_in_the_same_millisecond()
     {
         const int Messages = 5000;
         using var window = new SendWindow(new BenchOptions([], false, 64, TimeSpan.Zero, TimeSpan.Zero, Messages, 100_000, DeliveryLevel.Agreed, false));
@@ -58,15 +58,15 @@ public sealed class BenchTests
     }
 
     [Fact]
-    public void A_stamp_survives_its_payload_and_nothing_else_is_one()
+    public void Bench_header_round_trips_and_other_bytes_are_rejected()
     {
         var payload = new byte[BenchHeader.Bytes];
-        var stamp = new BenchHeader(7, 3, 9, true, 123_456_789_012);
+        var header = new BenchHeader(7, 3, 9, true, 123_456_789_012);
 
-        stamp.Write(payload);
+        header.Write(payload);
 
         Assert.True(BenchHeader.TryRead(payload, out var read));
-        Assert.Equal(stamp, read);
+        Assert.Equal(header, read);
         Assert.False(BenchHeader.TryRead(payload.AsSpan(1), out _));
         Assert.False(BenchHeader.TryRead(new byte[64], out _));
     }
@@ -76,17 +76,17 @@ public sealed class BenchTests
     [InlineData("12 (a) b) (c) S 1 1 1 0 -1 4 1 1 1 1 1 0 0 0", 10_000.0)]
     [InlineData("12 (mbr) S 1", null)]
     [InlineData("", null)]
-    public void Cpu_time_is_read_behind_the_last_bracket(string stat, double? microseconds)
+    public void Cpu_time_is_parsed_after_the_last_parenthesis_of_proc_stat(string stat, double? microseconds)
     {
         Assert.Equal(microseconds, DaemonCost.ParseStat(stat));
     }
 
     [Fact]
-    public async Task A_bench_over_two_daemons_reports_both_kinds_of_latency()
+    public async Task Benchmark_with_two_daemons_reports_local_and_remote_latency()
     {
-        var ring = new LoopRing(2);
+        var ring = new LoopbackRing(2);
 
-        var run = await MbrRun.With(ring.Setup(), "bench", "ring", "--senders", "0.sock,1.sock", "--seconds", "200ms", "--warmup", "20ms", "--json", "--idle-first", "--outstanding", "4");
+        var run = await MbrRun.WithSetup(ring.CreateSetup(), "bench", "ring", "--senders", "0.sock,1.sock", "--seconds", "200ms", "--warmup", "20ms", "--json", "--idle-first", "--outstanding", "4");
 
         Assert.Equal("", run.Error);
         Assert.Equal(0, run.ExitCode);
@@ -106,11 +106,11 @@ public sealed class BenchTests
     }
 
     [Fact]
-    public async Task An_open_loop_sends_at_its_rate()
+    public async Task Open_loop_benchmark_sends_at_the_requested_rate()
     {
-        var ring = new LoopRing(1) { Clock = new(TimeSpan.FromMilliseconds(4)) };
+        var ring = new LoopbackRing(1) { Clock = new(TimeSpan.FromMilliseconds(4)) };
 
-        var run = await MbrRun.With(ring.Setup(), "bench", "ring", "--socket", "0.sock", "--rate", "500", "--outstanding", "100", "--seconds", "1s", "--warmup", "0s", "--json");
+        var run = await MbrRun.WithSetup(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--rate", "500", "--outstanding", "100", "--seconds", "1s", "--warmup", "0s", "--json");
 
         Assert.Equal("", run.Error);
         var due = 1 + (ring.Clock.GetTimestamp() / 2_000_000);
@@ -118,22 +118,22 @@ public sealed class BenchTests
     }
 
     [Fact]
-    public async Task A_gap_is_an_error()
+    public async Task Missing_message_fails_the_benchmark()
     {
-        var ring = new LoopRing(1) { Drops = static number => number == 5 };
+        var ring = new LoopbackRing(1) { ShouldDrop = static number => number == 5 };
 
-        var run = await MbrRun.With(ring.Setup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "10ms", "--timeout", "2s", "--json");
+        var run = await MbrRun.WithSetup(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "10ms", "--timeout", "2s", "--json");
 
         Assert.NotEqual(0, run.ExitCode);
         Assert.Matches("MB1801|waiting for the last messages", run.Error);
     }
 
     [Fact]
-    public async Task A_reader_that_is_cut_off_goes_on_and_the_cut_is_reported()
+    public async Task Disconnected_reader_resumes_and_the_disconnect_is_reported()
     {
-        var ring = new LoopRing(1) { Cuts = static number => number == 5 };
+        var ring = new LoopbackRing(1) { ShouldDisconnect = static number => number == 5 };
 
-        var run = await MbrRun.With(ring.Setup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "10ms", "--outstanding", "4", "--json");
+        var run = await MbrRun.WithSetup(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "10ms", "--outstanding", "4", "--json");
 
         Assert.Equal("", run.Error);
         Assert.Equal(0, run.ExitCode);
@@ -144,22 +144,22 @@ public sealed class BenchTests
     }
 
     [Fact]
-    public async Task A_sender_never_is_further_ahead_of_its_own_reader_than_its_window()
+    public async Task Sender_stays_within_one_window_of_its_own_reader()
     {
-        var ring = new LoopRing(1) { Withholds = static number => number > 10 };
+        var ring = new LoopbackRing(1) { ShouldWithhold = static number => number > 10 };
 
-        var run = await MbrRun.With(ring.Setup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "0s", "--outstanding", "4", "--timeout", "2s", "--json");
+        var run = await MbrRun.WithSetup(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "0s", "--outstanding", "4", "--timeout", "2s", "--json");
 
         Assert.Contains("waiting for the last messages", run.Error, StringComparison.Ordinal);
-        Assert.InRange(ring.Ordered, 10UL, 14UL);
+        Assert.InRange(ring.OrderedCount, 10UL, 14UL);
     }
 
     [Fact]
-    public async Task A_message_delivered_twice_is_an_error()
+    public async Task Duplicate_message_fails_the_benchmark()
     {
-        var ring = new LoopRing(1) { Doubles = static number => number == 5 };
+        var ring = new LoopbackRing(1) { ShouldDuplicate = static number => number == 5 };
 
-        var run = await MbrRun.With(ring.Setup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "10ms", "--json");
+        var run = await MbrRun.WithSetup(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "10ms", "--json");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("MB1801", run.Error, StringComparison.Ordinal);
@@ -167,12 +167,12 @@ public sealed class BenchTests
     }
 
     [Fact]
-    public async Task A_receiver_that_hears_nothing_says_so()
+    public async Task Receive_only_benchmark_fails_if_no_message_arrives()
     {
-        var ring = new LoopRing(1);
-        ring.Clock.Release();
+        var ring = new LoopbackRing(1);
+        ring.Clock.StopThrottling();
 
-        var run = await MbrRun.With(ring.Setup(), "bench", "ring", "--socket", "0.sock", "--receive-only", "--seconds", "100ms", "--warmup", "0s");
+        var run = await MbrRun.WithSetup(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--receive-only", "--seconds", "100ms", "--warmup", "0s");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("MB1802", run.Error, StringComparison.Ordinal);
@@ -188,41 +188,41 @@ public sealed class BenchTests
     [InlineData("--level maybe", "MB1001")]
     public async Task Values_outside_their_limits_are_usage_errors(string options, string code)
     {
-        var run = await MbrRun.Of(new FakeConnector(), ["bench", "ring", .. options.Split(' ')]);
+        var run = await MbrRun.WithDaemons(new FakeConnector(), ["bench", "ring", .. options.Split(' ')]);
 
         Assert.Equal(64, run.ExitCode);
         Assert.StartsWith(code + " ", run.Error, StringComparison.Ordinal);
     }
 
     /// <summary>In-memory daemons whose ring orders each message immediately. A message is written to every daemon's stream before its receipt is returned.</summary>
-    private sealed class LoopRing
+    private sealed class LoopbackRing
     {
         private readonly Lock _gate = new();
         private readonly List<Channel<SubscribeResponse>> _streams = [];
         private ulong _seq;
 
-        public LoopRing(int daemons)
+        public LoopbackRing(int daemons)
         {
             for (var index = 0; index < daemons; index++)
                 _streams.Add(Channel.CreateUnbounded<SubscribeResponse>());
         }
 
-        public BrakedClock Clock { get; init; } = new(TimeSpan.FromMicroseconds(100));
+        public ThrottledClock Clock { get; init; } = new(TimeSpan.FromMicroseconds(100));
 
-        public Func<ulong, bool> Drops { get; init; } = static _ => false;
+        public Func<ulong, bool> ShouldDrop { get; init; } = static _ => false;
 
-        public Func<ulong, bool> Doubles { get; init; } = static _ => false;
+        public Func<ulong, bool> ShouldDuplicate { get; init; } = static _ => false;
 
         /// <summary>Selects, by sequence number, the messages at which every reader is disconnected instead of receiving the message.</summary>
-        public Func<ulong, bool> Cuts { get; init; } = static _ => false;
+        public Func<ulong, bool> ShouldDisconnect { get; init; } = static _ => false;
 
         /// <summary>Selects, by sequence number, the messages that get a receipt but are never delivered to readers.</summary>
-        public Func<ulong, bool> Withholds { get; init; } = static _ => false;
+        public Func<ulong, bool> ShouldWithhold { get; init; } = static _ => false;
 
         /// <summary>The number of messages ordered so far.</summary>
-        public ulong Ordered => Volatile.Read(ref _seq);
+        public ulong OrderedCount => Volatile.Read(ref _seq);
 
-        public MbrSetup Setup()
+        public MbrSetup CreateSetup()
         {
             var daemons = new FakeConnector();
             for (var index = 0; index < _streams.Count; index++)
@@ -231,8 +231,8 @@ public sealed class BenchTests
                 daemons.Add($"{index}.sock", new FakeDaemon
                 {
                     Status = Clusters.Healthy(),
-                    Stream = { Item(new RingEvent { View = Clusters.View(1, [1, 2]) }) },
-                    Live = stream.ReadAllAsync,
+                    Stream = { ToResponse(new RingEvent { View = Clusters.View(1, [1, 2]) }) },
+                    LiveStream = stream.ReadAllAsync,
                     Receipt = (_, payload, _) => Order(payload),
                 });
             }
@@ -244,20 +244,20 @@ public sealed class BenchTests
             lock (_gate)
             {
                 _seq++;
-                Clock.Step();
-                if (Withholds(_seq)) Clock.Release();
-                var copies = Drops(_seq) || Withholds(_seq) || Cuts(_seq) ? 0 : Doubles(_seq) ? 2 : 1;
+                Clock.RecordMessage();
+                if (ShouldWithhold(_seq)) Clock.StopThrottling();
+                var copies = ShouldDrop(_seq) || ShouldWithhold(_seq) || ShouldDisconnect(_seq) ? 0 : ShouldDuplicate(_seq) ? 2 : 1;
                 foreach (var stream in _streams)
                 {
                     for (var copy = 0; copy < copies; copy++)
-                        stream.Writer.TryWrite(Item(new RingEvent { Message = new RingMessage { Seq = _seq, Sender = 1, Payload = ByteString.CopyFrom(payload) } }));
-                    if (Cuts(_seq))
-                        stream.Writer.TryWrite(Item(new RingEvent { Cut = new Cut { Resume = _seq, Reason = "too slow" } }));
+                        stream.Writer.TryWrite(ToResponse(new RingEvent { Message = new RingMessage { Seq = _seq, Sender = 1, Payload = ByteString.CopyFrom(payload) } }));
+                    if (ShouldDisconnect(_seq))
+                        stream.Writer.TryWrite(ToResponse(new RingEvent { Cut = new Cut { Resume = _seq, Reason = "too slow" } }));
                 }
                 return new Receipt { Counter = _seq, Seq = _seq, RingId = "r" };
             }
         }
 
-        private static SubscribeResponse Item(RingEvent item) => new() { Events = { item } };
+        private static SubscribeResponse ToResponse(RingEvent item) => new() { Events = { item } };
     }
 }

@@ -14,10 +14,10 @@ public sealed class CheckTests : IDisposable
 
     public void Dispose() => _scratch.Dispose();
 
-    private static FakeDaemon Daemon(GetStatusResponse status, ulong votes = 3, bool quorate = true, bool present = true)
+    private static FakeDaemon CreateDaemon(GetStatusResponse status, ulong votes = 3, bool quorate = true, bool present = true)
     {
         var daemon = new FakeDaemon { Status = status };
-        daemon.Verdicts.Add(new Quorum
+        daemon.QuorumStates.Add(new Quorum
         {
             Quorate = quorate,
             Votes = votes,
@@ -29,7 +29,7 @@ public sealed class CheckTests : IDisposable
         return daemon;
     }
 
-    private static Task<MbrRun> Run(FakeDaemon daemon, string line) => MbrRun.Of(FakeConnector.To(daemon), line.Split(' '));
+    private static Task<MbrRun> Run(FakeDaemon daemon, string line) => MbrRun.WithDaemons(FakeConnector.To(daemon), line.Split(' '));
 
     [Theory]
     [InlineData(3, true, true, "", 0, "QUORUM OK - quorate, 3 of 3 votes, need 2 | quorate=1 votes=3 needed=2 expected=3 spare=1 missing=0")]
@@ -38,9 +38,9 @@ public sealed class CheckTests : IDisposable
     [InlineData(1, false, true, "", 2, "QUORUM CRITICAL - not quorate, 1 of 3 votes")]
     [InlineData(2, true, true, " --warn 0", 0, "QUORUM OK")]
     [InlineData(2, true, true, " --crit 1", 2, "QUORUM CRITICAL - quorate")]
-    public async Task Quorum_is_judged_by_the_votes_that_can_be_spared(int votes, bool quorate, bool present, string more, int exitCode, string expected)
+    public async Task Quorum_check_state_depends_on_spare_votes_and_missing_nodes(int votes, bool quorate, bool present, string extraArguments, int exitCode, string expected)
     {
-        var run = await Run(Daemon(Clusters.Healthy(), (ulong)votes, quorate, present), "check quorum" + more);
+        var run = await Run(CreateDaemon(Clusters.Healthy(), (ulong)votes, quorate, present), "check quorum" + extraArguments);
 
         Assert.Equal(exitCode, run.ExitCode);
         Assert.Contains(expected, run.Output, StringComparison.Ordinal);
@@ -52,11 +52,11 @@ public sealed class CheckTests : IDisposable
     [InlineData(2000, 300, true, 2, "EXCLUSIVE CRITICAL - not exclusive for another 0.3s: members of an earlier view may still hold a lease: 2 of 3 votes, need 2; node n2 is missing | exclusive=0 quorate=1 for_ms=")]
     [InlineData(0, 0, true, 2, "EXCLUSIVE CRITICAL - not exclusive: this daemon's lease has expired")]
     [InlineData(0, 0, false, 2, "EXCLUSIVE CRITICAL - not exclusive: there is no quorum: 2 of 3 votes, need 2; node n2 is missing | exclusive=0 quorate=0 for_ms=0 in_ms=0")]
-    public async Task Exclusive_is_0_only_while_nobody_else_may_act_and_never_a_warning(long forMs, long inMs, bool quorate, int exitCode, string expected)
+    public async Task Exclusive_check_is_ok_only_while_no_other_node_can_act_and_otherwise_critical(long forMs, long inMs, bool quorate, int exitCode, string expected)
     {
-        var daemon = Daemon(Clusters.Healthy(), votes: 2, quorate, present: false);
-        (daemon.Verdicts[0].QuorateUntilNs, daemon.Verdicts[0].ExclusiveFromNs) = quorate ? (9, 8) : (0, 0);
-        (daemon.Verdicts[0].QuorateForMs, daemon.Verdicts[0].ExclusiveInMs) = (forMs, inMs);
+        var daemon = CreateDaemon(Clusters.Healthy(), votes: 2, quorate, present: false);
+        (daemon.QuorumStates[0].QuorateUntilNs, daemon.QuorumStates[0].ExclusiveFromNs) = quorate ? (9, 8) : (0, 0);
+        (daemon.QuorumStates[0].QuorateForMs, daemon.QuorumStates[0].ExclusiveInMs) = (forMs, inMs);
 
         var run = await Run(daemon, "check quorum --exclusive");
         var json = await Run(daemon, "check quorum --exclusive --json");
@@ -69,33 +69,33 @@ public sealed class CheckTests : IDisposable
     }
 
     [Fact]
-    public async Task Exclusive_and_a_threshold_exclude_each_other()
+    public async Task Exclusive_option_cannot_be_combined_with_a_threshold()
     {
-        Assert.Equal(64, (await Run(Daemon(Clusters.Healthy()), "check quorum --exclusive --warn 1")).ExitCode);
+        Assert.Equal(64, (await Run(CreateDaemon(Clusters.Healthy()), "check quorum --exclusive --warn 1")).ExitCode);
     }
 
     [Fact]
-    public void What_the_answer_took_is_not_counted_as_left()
+    public void Request_latency_is_subtracted_from_the_remaining_exclusive_time()
     {
         var quorum = new Quorum { Quorate = true, QuorateUntilNs = 9, ExclusiveFromNs = 8, QuorateForMs = 500 };
 
-        Assert.Equal(CheckState.Ok, After(499).State);
-        Assert.Equal(CheckState.Critical, After(500).State);
+        Assert.Equal(CheckState.Ok, CheckAfter(499).State);
+        Assert.Equal(CheckState.Critical, CheckAfter(500).State);
 
-        CheckResult After(long milliseconds) => ClusterChecks.CheckExclusive(ExclusiveTime.FromQuorum(quorum, new StoppedClock(), requestedAt: -milliseconds * Stopwatch.Frequency / 1000, isLocal: true));
+        CheckResult CheckAfter(long milliseconds) => ClusterChecks.CheckExclusive(ExclusiveTime.FromQuorum(quorum, new StoppedClock(), requestedAt: -milliseconds * Stopwatch.Frequency / 1000, isLocal: true));
     }
 
     [Fact]
-    public async Task Links_are_judged_by_how_many_are_not_up_and_whether_a_peer_has_none()
+    public async Task Link_check_state_depends_on_down_links_and_unreachable_peers()
     {
         var down = Clusters.Healthy();
         down.Nodes[0].Links[1].State = LinkState.OneWay;
 
-        var healthy = await Run(Daemon(Clusters.Healthy()), "check links");
-        var warning = await Run(Daemon(down), "check links");
-        var tolerated = await Run(Daemon(down), "check links --warn 2");
-        var counted = await Run(Daemon(down), "check links --crit 1");
-        var lost = await Run(Daemon(Clusters.Degraded()), "check links");
+        var healthy = await Run(CreateDaemon(Clusters.Healthy()), "check links");
+        var warning = await Run(CreateDaemon(down), "check links");
+        var tolerated = await Run(CreateDaemon(down), "check links --warn 2");
+        var counted = await Run(CreateDaemon(down), "check links --crit 1");
+        var lost = await Run(CreateDaemon(Clusters.Degraded()), "check links");
 
         Assert.Equal((0, 7, 0, 2, 2), (healthy.ExitCode, warning.ExitCode, tolerated.ExitCode, counted.ExitCode, lost.ExitCode));
         Assert.Equal("LINKS OK - 8 of 8 links up | up=8 down=0 peers_without_link=0 loss_max=0\n", healthy.Output);
@@ -115,12 +115,12 @@ public sealed class CheckTests : IDisposable
     [InlineData("section", 7, "; different resources section: n1 | ")]
     [InlineData("keeper", 7, "; no keeper: n2 | ")]
     [InlineData("quorum", 2, "RESOURCES CRITICAL - 1 of 2 resources running (last known state; this partition has no quorum) | ")]
-    public async Task Resources_are_judged_by_what_does_not_run_and_by_what_the_next_failover_lacks(string what, int exitCode, string expected)
+    public async Task Resource_check_state_depends_on_down_resources_and_failover_readiness(string scenario, int exitCode, string expected)
     {
         var web = new ResourceStatus { Name = "web", State = ResourceState.Running, Owner = 1, Wanted = 1 };
         var db = new ResourceStatus { Name = "db", State = ResourceState.Stopped, Stopped = true, Reason = "so it is" };
         var table = new ResourceTable { Resources = { web, db }, Nodes = { new ResourceNode { Node = 1, Name = "n1" }, new ResourceNode { Node = 2, Name = "n2" } }, Quorate = true };
-        var (words, status) = (what.Split(' ', 2), Clusters.Healthy());
+        var (words, status) = (scenario.Split(' ', 2), Clusters.Healthy());
         switch (words[0])
         {
             case "blocked": db.State = ResourceState.Blocked; break;
@@ -144,7 +144,7 @@ public sealed class CheckTests : IDisposable
     }
 
     [Fact]
-    public async Task Where_there_are_no_resources_nothing_is_wrong_with_them()
+    public async Task Resource_check_is_ok_without_resources()
     {
         var run = await Run(new FakeDaemon { Status = Clusters.Healthy(), Resources = new ResourceTable() }, "check resources");
 
@@ -152,20 +152,20 @@ public sealed class CheckTests : IDisposable
     }
 
     [Fact]
-    public async Task A_plugin_ends_with_the_codes_of_a_plugin()
+    public async Task Nagios_format_uses_nagios_exit_codes()
     {
-        var (ok, warning, critical) = (await Run(Daemon(Clusters.Healthy()), "check quorum --format nagios"), await Run(Daemon(Clusters.Healthy()), "check quorum --format nagios --warn 9"), await Run(Daemon(Clusters.Healthy()), "check quorum --format nagios --crit 9"));
-        var unknown = await MbrRun.Of(new FakeConnector(), ["check", "quorum", "--format", "nagios"]);
+        var (ok, warning, critical) = (await Run(CreateDaemon(Clusters.Healthy()), "check quorum --format nagios"), await Run(CreateDaemon(Clusters.Healthy()), "check quorum --format nagios --warn 9"), await Run(CreateDaemon(Clusters.Healthy()), "check quorum --format nagios --crit 9"));
+        var unknown = await MbrRun.WithDaemons(new FakeConnector(), ["check", "quorum", "--format", "nagios"]);
 
         Assert.Equal((0, 1, 2, 3), (ok.ExitCode, warning.ExitCode, critical.ExitCode, unknown.ExitCode));
         Assert.StartsWith("QUORUM UNKNOWN - ", unknown.Output, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Json_has_state_exit_and_figures()
+    public async Task Json_output_has_state_exit_code_and_values()
     {
-        var run = await Run(Daemon(Clusters.Degraded()), "check links --json");
-        var format = await Run(Daemon(Clusters.Degraded()), "check links --format json");
+        var run = await Run(CreateDaemon(Clusters.Degraded()), "check links --json");
+        var format = await Run(CreateDaemon(Clusters.Degraded()), "check links --format json");
 
         Assert.Equal(2, run.ExitCode);
         Assert.Equal("critical", run.Json.GetProperty("state").GetString());
@@ -177,7 +177,7 @@ public sealed class CheckTests : IDisposable
     [Fact]
     public async Task Prometheus_text_has_one_help_and_type_for_each_family_and_escaped_labels()
     {
-        var daemon = Daemon(Clusters.Healthy());
+        var daemon = CreateDaemon(Clusters.Healthy());
         daemon.Status!.Nodes[0].Name = "a\"\\\n\e";
 
         var quorum = await Run(daemon, "check quorum --format prometheus");
@@ -205,10 +205,10 @@ public sealed class CheckTests : IDisposable
     [InlineData("check quorum")]
     [InlineData("check links")]
     [InlineData("check resources")]
-    public async Task Without_an_answer_the_state_is_unknown_and_says_so_on_standard_output(string line)
+    public async Task Unreachable_daemon_prints_state_unknown_on_standard_output(string line)
     {
-        var run = await MbrRun.Of(new FakeConnector(), line.Split(' '));
-        var json = await MbrRun.Of(new FakeConnector(), [.. line.Split(' '), "--json"]);
+        var run = await MbrRun.WithDaemons(new FakeConnector(), line.Split(' '));
+        var json = await MbrRun.WithDaemons(new FakeConnector(), [.. line.Split(' '), "--json"]);
 
         Assert.Equal((3, 3), (run.ExitCode, json.ExitCode));
         Assert.Matches("^(QUORUM|LINKS|RESOURCES) UNKNOWN - MB1201 cannot reach the daemon", run.Output);
@@ -219,15 +219,15 @@ public sealed class CheckTests : IDisposable
     [InlineData("check quorum --warn -1")]
     [InlineData("check links --crit many")]
     [InlineData("check links --format xml")]
-    public async Task A_wrong_threshold_or_format_is_exit_64(string line)
+    public async Task Invalid_threshold_or_format_exits_64(string line)
     {
-        Assert.Equal(64, (await Run(Daemon(Clusters.Healthy()), line)).ExitCode);
+        Assert.Equal(64, (await Run(CreateDaemon(Clusters.Healthy()), line)).ExitCode);
     }
 
     [Fact]
-    public async Task A_hostile_name_cannot_add_figures_or_lines()
+    public async Task Malicious_node_name_cannot_inject_performance_data_or_lines()
     {
-        var daemon = Daemon(Clusters.Degraded());
+        var daemon = CreateDaemon(Clusters.Degraded());
         daemon.Status!.Nodes[2].Name = "x | up=9\ny\e[2J";
 
         var run = await Run(daemon, "check links");
@@ -237,16 +237,16 @@ public sealed class CheckTests : IDisposable
         Assert.DoesNotContain('\e', run.Output);
     }
 
-    private async Task<MbrRun> Doctor(Run.IDaemonConnector daemons, string configuration, params string[] more)
+    private async Task<MbrRun> RunDoctor(Run.IDaemonConnector daemons, string configuration, params string[] extraArguments)
     {
         await File.WriteAllTextAsync(_scratch["membership.yaml"], configuration);
         Directory.CreateDirectory(_scratch["state"], UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        return await MbrRun.With(
+        return await MbrRun.WithSetup(
             new MbrSetup(daemons) { Environment = { ["MBR_DAEMON"] = SourceTree.Daemon }, Time = TimeProvider.System },
-            ["doctor", "--config", _scratch["membership.yaml"], "--state-dir", _scratch["state"], .. more]);
+            ["doctor", "--config", _scratch["membership.yaml"], "--state-dir", _scratch["state"], .. extraArguments]);
     }
 
-    private static string Configuration(string address) => $$"""
+    private static string CreateConfiguration(string address) => $$"""
         cluster: web
         key_file: web.key
         nodes:
@@ -257,11 +257,11 @@ public sealed class CheckTests : IDisposable
         """;
 
     [Fact]
-    public async Task The_doctor_works_without_a_daemon_and_says_what_to_do()
+    public async Task Doctor_works_without_a_daemon_and_suggests_starting_it()
     {
-        await MbrRun.Of(new FakeConnector(), "key", "generate", "--out", _scratch["web.key"]);
+        await MbrRun.WithDaemons(new FakeConnector(), "key", "generate", "--out", _scratch["web.key"]);
 
-        var run = await Doctor(new FakeConnector(), Configuration("127.0.0.1:5999"), "--node", "n1", "--json");
+        var run = await RunDoctor(new FakeConnector(), CreateConfiguration("127.0.0.1:5999"), "--node", "n1", "--json");
 
         var findings = run.Json.GetProperty("findings").EnumerateArray().ToDictionary(static each => each.GetProperty("check").GetString()!, static each => each);
         Assert.Equal(2, run.ExitCode); // The daemon is not running.
@@ -275,60 +275,60 @@ public sealed class CheckTests : IDisposable
     }
 
     [Fact]
-    public async Task The_doctor_names_mistakes_of_configuration_key_ports_and_state()
+    public async Task Doctor_reports_errors_in_configuration_key_ports_and_state_directory()
     {
-        await MbrRun.Of(new FakeConnector(), "key", "generate", "--out", _scratch["web.key"]);
+        await MbrRun.WithDaemons(new FakeConnector(), "key", "generate", "--out", _scratch["web.key"]);
         File.SetUnixFileMode(_scratch["web.key"], (UnixFileMode)0b110_100_100);
-        var open = await Doctor(new FakeConnector(), Configuration("127.0.0.1:5999"), "--node", "n1");
+        var readableKey = await RunDoctor(new FakeConnector(), CreateConfiguration("127.0.0.1:5999"), "--node", "n1");
         File.SetUnixFileMode(_scratch["web.key"], (UnixFileMode)0b110_000_000);
         File.SetUnixFileMode(_scratch["state"], (UnixFileMode)0b111_101_101);
-        var foreign = await Doctor(new FakeConnector(), Configuration("192.0.2.1:5405"), "--node", "n1");
-        var typo = await Doctor(new FakeConnector(), Configuration("127.0.0.1:5999") + "quorom: {}\n", "--node", "n1");
-        using var taken = new System.Net.Sockets.Socket(System.Net.Sockets.AddressFamily.InterNetwork, System.Net.Sockets.SocketType.Dgram, System.Net.Sockets.ProtocolType.Udp);
-        taken.Bind(new System.Net.IPEndPoint(System.Net.IPAddress.Loopback, 0));
-        var busy = await Doctor(new FakeConnector(), Configuration(taken.LocalEndPoint!.ToString()!), "--node", "n1");
-        var missing = await Doctor(new FakeConnector(), Configuration("127.0.0.1:5999"), "--config", _scratch["none.yaml"]);
+        var foreignAddress = await RunDoctor(new FakeConnector(), CreateConfiguration("192.0.2.1:5405"), "--node", "n1");
+        var typo = await RunDoctor(new FakeConnector(), CreateConfiguration("127.0.0.1:5999") + "quorom: {}\n", "--node", "n1");
+        using var occupiedSocket = new System.Net.Sockets.Socket(System.Net.Sockets.AddressFamily.InterNetwork, System.Net.Sockets.SocketType.Dgram, System.Net.Sockets.ProtocolType.Udp);
+        occupiedSocket.Bind(new System.Net.IPEndPoint(System.Net.IPAddress.Loopback, 0));
+        var portInUse = await RunDoctor(new FakeConnector(), CreateConfiguration(occupiedSocket.LocalEndPoint!.ToString()!), "--node", "n1");
+        var missing = await RunDoctor(new FakeConnector(), CreateConfiguration("127.0.0.1:5999"), "--config", _scratch["none.yaml"]);
 
-        Assert.Contains("chmod 0600", open.Output, StringComparison.Ordinal);
-        Assert.Contains("this host does not have that address", foreign.Output, StringComparison.Ordinal);
-        Assert.Contains("chmod 0700", foreign.Output, StringComparison.Ordinal);
+        Assert.Contains("chmod 0600", readableKey.Output, StringComparison.Ordinal);
+        Assert.Contains("this host does not have that address", foreignAddress.Output, StringComparison.Ordinal);
+        Assert.Contains("chmod 0700", foreignAddress.Output, StringComparison.Ordinal);
         Assert.Contains("quorom", typo.Output, StringComparison.Ordinal);
-        Assert.Contains("is in use by another program", busy.Output, StringComparison.Ordinal);
+        Assert.Contains("is in use by another program", portInUse.Output, StringComparison.Ordinal);
         Assert.Equal(64, missing.ExitCode); // --config is specified twice.
-        Assert.All((MbrRun[])[open, foreign, typo, busy], static run => Assert.Equal(2, run.ExitCode));
+        Assert.All((MbrRun[])[readableKey, foreignAddress, typo, portInUse], static run => Assert.Equal(2, run.ExitCode));
     }
 
-    private static Finding Find(GetStatusResponse status, string check) => ClusterFindings.FromStatus(status).Single(finding => finding.Check == check);
+    private static Finding FindFinding(GetStatusResponse status, string check) => ClusterFindings.FromStatus(status).Single(finding => finding.Check == check);
 
     private static ProblemList NoProblems => ProblemList.FromStatus(new GetStatusResponse { NextFailure = "nothing" });
 
     [Fact]
-    public void A_node_that_stops_with_the_next_change_is_as_good_as_missing()
+    public void Quorum_check_warns_about_a_full_disk_unless_the_problem_is_hidden()
     {
-        var verdict = new Quorum { Quorate = true, Votes = 3, VotesNeeded = 2, VotesExpected = 3, Reason = "3 of 3 votes, need 2" };
+        var quorumState = new Quorum { Quorate = true, Votes = 3, VotesNeeded = 2, VotesExpected = 3, Reason = "3 of 3 votes, need 2" };
         var full = new Problem { Id = "disk-full:n2", Text = "The disk of n2 is full." };
 
-        var check = ClusterChecks.CheckQuorum(verdict, ProblemList.FromStatus(new GetStatusResponse { Problems = { full } }), 1, 0);
+        var check = ClusterChecks.CheckQuorum(quorumState, ProblemList.FromStatus(new GetStatusResponse { Problems = { full } }), 1, 0);
 
         Assert.Equal((CheckState.Warning, "quorate, 3 of 3 votes, need 2; The disk of n2 is full."), (check.State, check.Message));
-        Assert.Equal(CheckState.Ok, ClusterChecks.CheckQuorum(verdict, ProblemList.FromStatus(new GetStatusResponse { Problems = { new Problem(full) { HiddenMs = 1 } } }), 1, 0).State);
+        Assert.Equal(CheckState.Ok, ClusterChecks.CheckQuorum(quorumState, ProblemList.FromStatus(new GetStatusResponse { Problems = { new Problem(full) { HiddenMs = 1 } } }), 1, 0).State);
     }
 
     [Fact]
-    public void Nothing_is_said_twice_of_quorum()
+    public void Quorum_check_does_not_repeat_votes_or_missing_nodes_from_the_reason()
     {
-        var verdict = new Quorum { Quorate = true, Votes = 2, VotesNeeded = 2, VotesExpected = 3, Reason = "2 of 3 votes, need 2; node n3 is missing", Members = { new QuorumMember { Name = "n3", Votes = 1 } } };
+        var quorumState = new Quorum { Quorate = true, Votes = 2, VotesNeeded = 2, VotesExpected = 3, Reason = "2 of 3 votes, need 2; node n3 is missing", Members = { new QuorumMember { Name = "n3", Votes = 1 } } };
 
-        Assert.Equal("quorate, 2 of 3 votes, need 2; node n3 is missing", ClusterChecks.CheckQuorum(verdict, NoProblems, 1, 0).Message);
-        Assert.Equal("quorate, 2 of 3 votes, need 2; missing: n3", ClusterChecks.CheckQuorum(new Quorum(verdict) { Reason = "" }, NoProblems, 1, 0).Message);
+        Assert.Equal("quorate, 2 of 3 votes, need 2; node n3 is missing", ClusterChecks.CheckQuorum(quorumState, NoProblems, 1, 0).Message);
+        Assert.Equal("quorate, 2 of 3 votes, need 2; missing: n3", ClusterChecks.CheckQuorum(new Quorum(quorumState) { Reason = "" }, NoProblems, 1, 0).Message);
 
         // The daemon's reason does not name a missing node that has no votes.
-        verdict.Members.Add(new QuorumMember { Name = "n4" });
-        Assert.Equal("quorate, 2 of 3 votes, need 2; node n3 is missing; missing: n4", ClusterChecks.CheckQuorum(verdict, NoProblems, 1, 0).Message);
+        quorumState.Members.Add(new QuorumMember { Name = "n4" });
+        Assert.Equal("quorate, 2 of 3 votes, need 2; node n3 is missing; missing: n4", ClusterChecks.CheckQuorum(quorumState, NoProblems, 1, 0).Message);
     }
 
     [Fact]
-    public void A_healthy_cluster_has_no_finding()
+    public void All_findings_are_ok_for_a_healthy_cluster()
     {
         Assert.All(ClusterFindings.FromStatus(new GetStatusResponse(Clusters.Healthy()) { Dropped = { ["bad_tag"] = 0 } }), static finding => Assert.Equal((CheckState.Ok, ""), (finding.State, finding.Fix)));
     }
@@ -339,26 +339,26 @@ public sealed class CheckTests : IDisposable
     [InlineData("wrong-key:n3", "keys")]
     [InlineData("versions:web", "versions")]
     [InlineData("disk-full:n1", "disk-full")]
-    public void Scripts_find_a_problem_by_what_was_looked_at(string id, string check)
+    public void Doctor_reports_each_problem_under_its_check_name(string id, string check)
     {
         var status = Clusters.Healthy();
         status.Problems.Add(new Problem { Id = id, Level = ProblemLevel.Warning, Text = "so it is" });
 
-        Assert.Equal((CheckState.Warning, "so it is"), (Find(status, check).State, Find(status, check).Text));
+        Assert.Equal((CheckState.Warning, "so it is"), (FindFinding(status, check).State, FindFinding(status, check).Text));
     }
 
     [Fact]
-    public async Task A_daemon_that_is_stopped_is_named_and_no_other_program_blamed()
+    public async Task Doctor_reports_a_suspended_daemon_instead_of_a_port_conflict()
     {
-        await MbrRun.Of(new FakeConnector(), "key", "generate", "--out", _scratch["web.key"]);
+        await MbrRun.WithDaemons(new FakeConnector(), "key", "generate", "--out", _scratch["web.key"]);
         using var frozen = Process.Start("sleep", "600");
         try
         {
             using (var stop = Process.Start("kill", ["-STOP", $"{frozen.Id}"])) await stop.WaitForExitAsync();
-            using var taken = new System.Net.Sockets.Socket(System.Net.Sockets.AddressFamily.InterNetwork, System.Net.Sockets.SocketType.Dgram, System.Net.Sockets.ProtocolType.Udp);
-            taken.Bind(new System.Net.IPEndPoint(System.Net.IPAddress.Loopback, 0));
+            using var occupiedSocket = new System.Net.Sockets.Socket(System.Net.Sockets.AddressFamily.InterNetwork, System.Net.Sockets.SocketType.Dgram, System.Net.Sockets.ProtocolType.Udp);
+            occupiedSocket.Bind(new System.Net.IPEndPoint(System.Net.IPAddress.Loopback, 0));
 
-            var run = await Doctor(new FrozenConnector(frozen.Id), Configuration(taken.LocalEndPoint!.ToString()!), "--node", "n1", "--socket", "/run/membership/api.sock", "--timeout", "100ms");
+            var run = await RunDoctor(new FrozenConnector(frozen.Id), CreateConfiguration(occupiedSocket.LocalEndPoint!.ToString()!), "--node", "n1", "--socket", "/run/membership/api.sock", "--timeout", "100ms");
 
             Assert.Contains($"membershipd (process {frozen.Id}) holds the socket and the ports but is suspended", run.Output, StringComparison.Ordinal);
             Assert.Contains($"kill -CONT {frozen.Id}", run.Output, StringComparison.Ordinal);
@@ -373,18 +373,18 @@ public sealed class CheckTests : IDisposable
     /// <summary>Simulates a frozen daemon, which accepts connections but never responds.</summary>
     private sealed class FrozenConnector(int process) : Run.IDaemonConnector
     {
-        public Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) => new SilentConnector().ConnectAsync(options, cancellationToken);
+        public Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) => new UnresponsiveConnector().ConnectAsync(options, cancellationToken);
 
         public int? GetListenerProcessId(string socket) => process;
     }
 
     [Fact]
-    public void A_file_that_differs_from_what_runs_is_told()
+    public void Doctor_reports_drift_between_the_file_and_the_active_configuration()
     {
-        var mistake = ClusterFindings.CheckDrift(new ReloadResponse { Mistakes = { new ConfigurationMistake { Line = 3, Message = "bad" } } });
+        var invalidFile = ClusterFindings.CheckDrift(new ReloadResponse { Mistakes = { new ConfigurationMistake { Line = 3, Message = "bad" } } });
         var reload = ClusterFindings.CheckDrift(new ReloadResponse { Differences = { new ConfigurationDifference { What = "timing.token" } } });
 
-        Assert.Equal(CheckState.Critical, mistake.State);
+        Assert.Equal(CheckState.Critical, invalidFile.State);
         Assert.Equal((CheckState.Warning, "copy the same file to all nodes, then run this once on any node: mbr config reload"), (reload.State, reload.Fix));
         Assert.Equal(CheckState.Ok, ClusterFindings.CheckDrift(new ReloadResponse()).State);
     }
@@ -394,15 +394,15 @@ public sealed class CheckTests : IDisposable
     [InlineData("link_policy", "to apply link_policy, restart membershipd on all nodes at the same time")]
     [InlineData("nodes.n4.links", "to apply nodes.n4.links, restart membershipd on all nodes at the same time")]   // An older daemon does not report which node must restart.
     [InlineData("api.socket", "to apply api.socket, restart membershipd on each node, one at a time")]
-    public void No_restart_is_advised_that_parts_the_nodes(string what, string fix)
+    public void Rolling_restart_is_advised_only_if_it_cannot_partition_the_cluster(string setting, string fix)
     {
-        var drift = ClusterFindings.CheckDrift(new ReloadResponse { Differences = { new ConfigurationDifference { What = what, NeedsRestart = true } } });
+        var drift = ClusterFindings.CheckDrift(new ReloadResponse { Differences = { new ConfigurationDifference { What = setting, NeedsRestart = true } } });
 
         Assert.StartsWith(fix, drift.Fix, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Addresses_need_the_restart_of_those_who_have_them()
+    public void Changed_addresses_require_a_restart_of_only_the_affected_nodes()
     {
         var drift = ClusterFindings.CheckDrift(new ReloadResponse
         {
@@ -416,20 +416,20 @@ public sealed class CheckTests : IDisposable
     }
 
     [Fact]
-    public void The_doctor_says_what_the_daemon_says()
+    public void Doctor_findings_repeat_the_problems_reported_by_the_daemon()
     {
         var status = Clusters.Degraded();
         status.Problems[1].HiddenMs = 1;
         status.Problems.Add(new Problem { Id = "resource-down:web", Level = ProblemLevel.Critical, Text = "web has failed.", Command = "mbr why web" });
 
-        Assert.Equal(new Finding("nodes", CheckState.Warning, "n3 was stopped and left the cluster.", "Start it; on n3: systemctl start membershipd"), Find(status, "nodes"));
-        Assert.Equal(new Finding("links", CheckState.Ok, "hidden: Link B between n2 and n4 is down.", "Look at the cable, the switch and the interface"), Find(status, "links"));
-        Assert.Equal(new Finding("resource-down", CheckState.Critical, "web has failed.", "mbr why web"), Find(status, "resource-down"));
-        Assert.Equal("4 of 5 votes, need 3", Find(status, "quorum").Text);
+        Assert.Equal(new Finding("nodes", CheckState.Warning, "n3 was stopped and left the cluster.", "Start it; on n3: systemctl start membershipd"), FindFinding(status, "nodes"));
+        Assert.Equal(new Finding("links", CheckState.Ok, "hidden: Link B between n2 and n4 is down.", "Look at the cable, the switch and the interface"), FindFinding(status, "links"));
+        Assert.Equal(new Finding("resource-down", CheckState.Critical, "web has failed.", "mbr why web"), FindFinding(status, "resource-down"));
+        Assert.Equal("4 of 5 votes, need 3", FindFinding(status, "quorum").Text);
     }
 
     [Fact]
-    public void A_late_timer_is_a_warning_when_it_nears_the_link_timeout()
+    public void Timer_delay_is_a_warning_from_a_quarter_of_the_link_timeout()
     {
         Assert.Equal(CheckState.Ok, HostChecks.EvaluateStalls(TimeSpan.FromMilliseconds(149), 600).State);
         Assert.Equal(CheckState.Warning, HostChecks.EvaluateStalls(TimeSpan.FromMilliseconds(150), 600).State);
@@ -437,12 +437,12 @@ public sealed class CheckTests : IDisposable
     }
 
     [Fact]
-    public async Task The_doctor_asks_a_running_daemon_for_all_the_rest()
+    public async Task Doctor_runs_the_cluster_checks_if_a_daemon_is_running()
     {
-        await MbrRun.Of(new FakeConnector(), "key", "generate", "--out", _scratch["web.key"]);
-        var daemon = Daemon(Clusters.Healthy());
+        await MbrRun.WithDaemons(new FakeConnector(), "key", "generate", "--out", _scratch["web.key"]);
+        var daemon = CreateDaemon(Clusters.Healthy());
 
-        var run = await Doctor(FakeConnector.To(daemon), Configuration("127.0.0.1:5999"), "--socket", "/run/membership/api.sock", "--json");
+        var run = await RunDoctor(FakeConnector.To(daemon), CreateConfiguration("127.0.0.1:5999"), "--socket", "/run/membership/api.sock", "--json");
 
         var checks = run.Json.GetProperty("findings").EnumerateArray().Select(static each => each.GetProperty("check").GetString()).ToList();
         Assert.Subset(checks.ToHashSet()!, new HashSet<string> { "daemon", "nodes", "links", "mtu", "versions", "keys", "digests", "quorum", "drift" });
@@ -450,19 +450,19 @@ public sealed class CheckTests : IDisposable
     }
 
     [Fact]
-    public async Task What_the_doctor_may_not_ask_is_skipped_and_not_an_error()
+    public async Task Doctor_skips_a_check_whose_request_times_out()
     {
-        var daemon = Daemon(Clusters.Healthy());
+        var daemon = CreateDaemon(Clusters.Healthy());
         daemon.Status!.Dropped.Clear();
         daemon.Reload = null;
-        var run = await Doctor(FakeConnector.To(daemon), Configuration("127.0.0.1:5999"), "--node", "n1", "--socket", "/run/membership/api.sock", "--timeout", "2s");
+        var run = await RunDoctor(FakeConnector.To(daemon), CreateConfiguration("127.0.0.1:5999"), "--node", "n1", "--socket", "/run/membership/api.sock", "--timeout", "2s");
 
         Assert.Contains("? skipped  drift         MB1206", run.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("broken  ", run.Output, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Unknown_states_never_hide_an_error_behind_the_catalogue()
+    public void Every_check_state_has_a_name_and_every_catalogue_exit_code_is_known()
     {
         Assert.All(Enum.GetValues<CheckState>(), static state => Assert.NotEmpty(CheckResult.FormatState(state)));
         Assert.Equal(7, ExitCode.Degraded);

@@ -5,8 +5,8 @@ namespace Membership.Cli.Tests;
 /// <summary>Tests <c>mbr config reload</c> and <c>mbr config diff</c>: the active configuration, pending changes and the advice to the operator.</summary>
 public class ClusterConfigurationTests
 {
-    private static readonly ConfigurationDifference Token = new() { What = "timing.token", Running = "1s", File = "2s" };
-    private static readonly ConfigurationDifference Window = new() { What = "ring.window", Running = "512KiB", File = "1MiB", NeedsRestart = true };
+    private static readonly ConfigurationDifference TokenDifference = new() { What = "timing.token", Running = "1s", File = "2s" };
+    private static readonly ConfigurationDifference WindowDifference = new() { What = "ring.window", Running = "512KiB", File = "1MiB", NeedsRestart = true };
 
     private static GetConfigurationResponse Settled => new()
     {
@@ -20,27 +20,27 @@ public class ClusterConfigurationTests
     {
         Digest = "00000000000000aa",
         State = "waits for n3, whose file is another: copy the file to n3, then mbr config reload",
-        Files = { File(1, NodeFileState.Differs, Token, Window), File(2, NodeFileState.Differs, Token, Window), File(3, NodeFileState.InForce) },
+        Files = { File(1, NodeFileState.Differs, TokenDifference, WindowDifference), File(2, NodeFileState.Differs, TokenDifference, WindowDifference), File(3, NodeFileState.InForce) },
     };
 
     private static NodeFile File(uint node, NodeFileState state, params ConfigurationDifference[] differences) =>
         new() { Node = node, Name = $"n{node}", State = state, Digest = state == NodeFileState.InForce ? "00000000000000aa" : "", Differences = { differences } };
 
     private static Task<MbrRun> Run(FakeDaemon daemon, string line) =>
-        MbrRun.With(new MbrSetup(FakeConnector.To(daemon)) { ErrorIsWatched = true, Time = TimeProvider.System }, line.Split(' '));
+        MbrRun.WithSetup(new MbrSetup(FakeConnector.To(daemon)) { ErrorIsTerminal = true, Time = TimeProvider.System }, line.Split(' '));
 
-    private static FakeDaemon Daemon(ReloadResponse reload, params GetConfigurationResponse[] later)
+    private static FakeDaemon CreateDaemon(ReloadResponse reload, params GetConfigurationResponse[] configurations)
     {
         var daemon = new FakeDaemon { Status = Clusters.Healthy(), Reload = reload };
-        foreach (var answer in later)
-            daemon.Configurations.Enqueue(answer);
+        foreach (var response in configurations)
+            daemon.Configurations.Enqueue(response);
         return daemon;
     }
 
     [Fact]
-    public async Task A_reload_is_for_all_members_and_ends_when_the_new_file_is_in_force()
+    public async Task Reload_applies_to_all_members_and_waits_until_the_new_configuration_is_active()
     {
-        var daemon = Daemon(new ReloadResponse { Applied = true, Differences = { Token, Window }, Cluster = Waiting }, Waiting, Settled);
+        var daemon = CreateDaemon(new ReloadResponse { Applied = true, Differences = { TokenDifference, WindowDifference }, Cluster = Waiting }, Waiting, Settled);
 
         var run = await Run(daemon, "config reload");
 
@@ -58,9 +58,9 @@ public class ClusterConfigurationTests
     }
 
     [Fact]
-    public async Task A_reload_that_still_waits_is_exit_6_and_names_the_node_and_the_remedy()
+    public async Task Reload_timeout_exits_6_and_reports_the_lagging_node_and_the_fix()
     {
-        var run = await Run(Daemon(new ReloadResponse { Applied = true, Differences = { Token }, Cluster = Waiting }, Waiting), "config reload --wait 1ms --json");
+        var run = await Run(CreateDaemon(new ReloadResponse { Applied = true, Differences = { TokenDifference }, Cluster = Waiting }, Waiting), "config reload --wait 1ms --json");
 
         Assert.Equal(6, run.ExitCode);
         Assert.False(run.Json.GetProperty("cluster").GetProperty("settled").GetBoolean());
@@ -70,14 +70,14 @@ public class ClusterConfigurationTests
     }
 
     [Fact]
-    public async Task Mistakes_are_exit_78_with_line_and_column()
+    public async Task Reload_of_an_invalid_file_exits_78_with_line_and_column()
     {
-        var mistakes = new ReloadResponse
+        var invalidFile = new ReloadResponse
         {
             Mistakes = { new ConfigurationMistake { Line = 3, Column = 5, Message = "m.yaml: quorom is no option." }, new ConfigurationMistake { Line = 7, Column = 1, Message = "m.yaml: x is no option." } },
         };
 
-        var run = await Run(Daemon(mistakes), "config reload");
+        var run = await Run(CreateDaemon(invalidFile), "config reload");
 
         Assert.Equal(78, run.ExitCode);
         Assert.Equal("in line 3, column 5: m.yaml: quorom is no option.\nin line 7, column 1: m.yaml: x is no option.\n", run.Output);
@@ -85,9 +85,9 @@ public class ClusterConfigurationTests
     }
 
     [Fact]
-    public async Task An_older_daemon_takes_over_keys_and_roles_and_is_to_be_upgraded()
+    public async Task Older_daemon_reloads_only_keys_and_roles_and_an_upgrade_is_advised()
     {
-        var run = await Run(Daemon(new ReloadResponse { Applied = true }), "config reload");
+        var run = await Run(CreateDaemon(new ReloadResponse { Applied = true }), "config reload");
 
         Assert.Equal(1, run.ExitCode);
         Assert.StartsWith("MB1314 the daemon on n2 (version 0.1.0) reloaded only keys and roles\n", run.Error, StringComparison.Ordinal);
@@ -95,22 +95,22 @@ public class ClusterConfigurationTests
     }
 
     [Fact]
-    public async Task Another_key_file_is_not_taken_over()
+    public async Task Reload_is_refused_if_key_file_has_changed()
     {
-        var run = await Run(Daemon(new ReloadResponse { Differences = { new ConfigurationDifference { What = "key_file", Running = "a", File = "b", NeedsRestart = true } } }), "config reload");
+        var run = await Run(CreateDaemon(new ReloadResponse { Differences = { new ConfigurationDifference { What = "key_file", Running = "a", File = "b", NeedsRestart = true } } }), "config reload");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("MB1315", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_diff_has_a_block_for_nodes_that_say_the_same_and_names_those_that_say_nothing()
+    public async Task Diff_groups_nodes_with_identical_files_and_lists_nodes_whose_file_is_unknown()
     {
         var cluster = Waiting;
         cluster.Files.Add([File(4, NodeFileState.Absent), File(5, NodeFileState.Old)]);
         cluster.Files.Add(new NodeFile(File(6, NodeFileState.Unreadable)) { Problem = "line 3: quorom is no option" });
 
-        var run = await Run(Daemon(new ReloadResponse(), cluster), "config diff");
+        var run = await Run(CreateDaemon(new ReloadResponse(), cluster), "config diff");
 
         Assert.Equal((1, ""), (run.ExitCode, run.Error));
         Assert.Equal("""
@@ -127,10 +127,10 @@ public class ClusterConfigurationTests
     }
 
     [Fact]
-    public async Task A_diff_without_a_difference_is_exit_0()
+    public async Task Diff_exits_0_if_all_files_match_the_active_configuration()
     {
-        var text = await Run(Daemon(new ReloadResponse(), Settled), "config diff");
-        var json = await Run(Daemon(new ReloadResponse(), Settled), "config diff --json");
+        var text = await Run(CreateDaemon(new ReloadResponse(), Settled), "config diff");
+        var json = await Run(CreateDaemon(new ReloadResponse(), Settled), "config diff --json");
 
         Assert.Equal((0, 0), (text.ExitCode, json.ExitCode));
         Assert.StartsWith("n1 n2 n3: matches the active configuration\n", text.Output, StringComparison.Ordinal);
@@ -138,17 +138,17 @@ public class ClusterConfigurationTests
     }
 
     [Fact]
-    public async Task What_a_change_costs_is_said_before_it_is_made()
+    public async Task Reload_prints_the_caution_from_the_dry_run()
     {
-        var run = await Run(Daemon(new ReloadResponse { Applied = true, Cluster = Settled, Caution = "n4 does not run yet and will count." }), "config reload");
+        var run = await Run(CreateDaemon(new ReloadResponse { Applied = true, Cluster = Settled, Caution = "n4 does not run yet and will count." }), "config reload");
 
         Assert.Equal((0, "caution: n4 does not run yet and will count.\n"), (run.ExitCode, run.Error));
     }
 
     [Fact]
-    public async Task What_waits_for_a_restart_is_told_as_long_as_it_waits()
+    public async Task Pending_restart_is_reported_by_both_diff_and_reload()
     {
-        var daemon = Daemon(new ReloadResponse { Applied = true, Cluster = Settled }, Settled);
+        var daemon = CreateDaemon(new ReloadResponse { Applied = true, Cluster = Settled }, Settled);
         daemon.Status!.Problems.Add(new Problem { Id = "restart-needed:n3", About = "n3", Text = "nodes.n3.links waits.", Next = "Restart n3.", Command = "systemctl restart membershipd", On = "n3" });   // CreateDaemon sets Status.
 
         var diff = await Run(daemon, "config diff");
@@ -160,9 +160,9 @@ public class ClusterConfigurationTests
     }
 
     [Fact]
-    public async Task A_diff_needs_a_daemon_that_knows()
+    public async Task Diff_fails_with_MB1303_against_an_older_daemon()
     {
-        var run = await Run(Daemon(new ReloadResponse()), "config diff");
+        var run = await Run(CreateDaemon(new ReloadResponse()), "config diff");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("MB1303", run.Error, StringComparison.Ordinal);

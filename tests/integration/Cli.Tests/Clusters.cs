@@ -9,9 +9,9 @@ internal static class Clusters
     public static GetStatusResponse Healthy()
     {
         const long age = ((3 * 60) + 12) * 60_000L;
-        var status = Status(ClusterState.Healthy, self: 2, members: [1, 2, 3, 4, 5], age);
+        var status = CreateStatus(ClusterState.Healthy, self: 2, members: [1, 2, 3, 4, 5], age);
         foreach (var node in status.Nodes)
-            Describe(node, NodeState.Member, age, node.Node == 2 ? [] : [Up("A", 180 + (node.Node * 10)), Up("B", 320)]);
+            SetNodeState(node, NodeState.Member, age, node.Node == 2 ? [] : [UpLink("A", 180 + (node.Node * 10)), UpLink("B", 320)]);
         foreach (var node in status.Nodes) node.Groups = 10 + node.Node;
         status.Counters["rotation_ns"] = 175_400;
         status.NextFailure = "Any two nodes can fail, and everything goes on.";
@@ -21,11 +21,11 @@ internal static class Clusters
     /// <summary>Returns n2's status of a quorate cluster in which n3 is missing and link B to n4 is down.</summary>
     public static GetStatusResponse Degraded()
     {
-        var status = Status(ClusterState.Degraded, self: 2, members: [1, 2, 4, 5], 14_000);
+        var status = CreateStatus(ClusterState.Degraded, self: 2, members: [1, 2, 4, 5], 14_000);
         foreach (var node in status.Nodes)
-            Describe(node, NodeState.Member, 14_000, node.Node == 2 ? [] : [Up("A", 200), Up("B", 300)]);
-        Describe(status.Nodes[2], NodeState.Unreachable, 14_000, [Down("A", 14_000), Down("B", 14_000)]);
-        Describe(status.Nodes[3], NodeState.Member, 14_000, [Up("A", 200), Down("B", 5_000)]);
+            SetNodeState(node, NodeState.Member, 14_000, node.Node == 2 ? [] : [UpLink("A", 200), UpLink("B", 300)]);
+        SetNodeState(status.Nodes[2], NodeState.Unreachable, 14_000, [DownLink("A", 14_000), DownLink("B", 14_000)]);
+        SetNodeState(status.Nodes[3], NodeState.Member, 14_000, [UpLink("A", 200), DownLink("B", 5_000)]);
         status.NextFailure = "Any one node can fail, and everything goes on.";
         status.Problems.Add(new Problem
         {
@@ -46,11 +46,11 @@ internal static class Clusters
     /// <summary>Returns n4's status in the minority partition (n4 and n5) of a five-node cluster.</summary>
     public static GetStatusResponse NoQuorum()
     {
-        var status = Status(ClusterState.NoQuorum, self: 4, members: [4, 5], 14_000);
+        var status = CreateStatus(ClusterState.NoQuorum, self: 4, members: [4, 5], 14_000);
         foreach (var node in status.Nodes)
-            Describe(node, NodeState.Unreachable, 14_000, [Down("A", 14_000), Down("B", 14_000)]);
-        Describe(status.Nodes[3], NodeState.Member, 14_000, []);
-        Describe(status.Nodes[4], NodeState.Member, 14_000, [Up("A", 200), Up("B", 200)]);
+            SetNodeState(node, NodeState.Unreachable, 14_000, [DownLink("A", 14_000), DownLink("B", 14_000)]);
+        SetNodeState(status.Nodes[3], NodeState.Member, 14_000, []);
+        SetNodeState(status.Nodes[4], NodeState.Member, 14_000, [UpLink("A", 200), UpLink("B", 200)]);
         status.NextFailure = "Nothing is served here that could be lost.";
         status.Problems.Add(new Problem
         {
@@ -70,11 +70,11 @@ internal static class Clusters
     /// <summary>Returns n1's status with one-way link failures: n2 receives from n1, but neither n1 nor n3 receives from n2. Each node has one link.</summary>
     public static GetStatusResponse OneWay()
     {
-        var status = Status(ClusterState.Degraded, self: 1, members: [1, 3], 12_000, nodes: 3);
+        var status = CreateStatus(ClusterState.Degraded, self: 1, members: [1, 3], 12_000, nodes: 3);
         var oneWay = new LinkStatus { Name = "A", State = LinkState.OneWay, Hears = false, HeardByPeer = true, LastHeardMs = 12_000, DatagramBytes = 1472 };
-        Describe(status.Nodes[0], NodeState.Member, 12_000, []);
-        Describe(status.Nodes[1], NodeState.HeldOut, 12_000, [oneWay]);
-        Describe(status.Nodes[2], NodeState.Member, 12_000, [Up("A", 240)]);
+        SetNodeState(status.Nodes[0], NodeState.Member, 12_000, []);
+        SetNodeState(status.Nodes[1], NodeState.HeldOut, 12_000, [oneWay]);
+        SetNodeState(status.Nodes[2], NodeState.Member, 12_000, [UpLink("A", 240)]);
         status.Nodes[1].Hears.Clear();
         status.Nodes[1].Hears.Add(3);
         status.Nodes[2].Hears.Clear();
@@ -103,7 +103,7 @@ internal static class Clusters
 
     public static ViewMember Member(uint node) => new() { Node = node, Name = $"n{node}", Boot = $"9f3c00000000000{node}" };
 
-    private static GetStatusResponse Status(ClusterState state, uint self, uint[] members, long age, uint nodes = 5)
+    private static GetStatusResponse CreateStatus(ClusterState state, uint self, uint[] members, long age, uint nodes = 5)
     {
         var needed = (nodes / 2) + 1;
         var quorate = members.Length >= needed;
@@ -134,7 +134,7 @@ internal static class Clusters
         return status;
     }
 
-    private static void Describe(NodeStatus node, NodeState state, long since, LinkStatus[] links)
+    private static void SetNodeState(NodeStatus node, NodeState state, long since, LinkStatus[] links)
     {
         node.State = state;
         node.SinceMs = since;
@@ -145,7 +145,7 @@ internal static class Clusters
             node.Hears.AddRange(Enumerable.Range(1, 5).Select(static other => (uint)other).Where(other => other != node.Node));
     }
 
-    private static LinkStatus Up(string name, long rttUs) => new()
+    private static LinkStatus UpLink(string name, long rttUs) => new()
     {
         Name = name,
         State = LinkState.Up,
@@ -156,5 +156,5 @@ internal static class Clusters
         LastHeardMs = 40,
     };
 
-    private static LinkStatus Down(string name, long lastHeard) => new() { Name = name, State = LinkState.Down, LastHeardMs = lastHeard, Loss = 1 };
+    private static LinkStatus DownLink(string name, long lastHeard) => new() { Name = name, State = LinkState.Down, LastHeardMs = lastHeard, Loss = 1 };
 }

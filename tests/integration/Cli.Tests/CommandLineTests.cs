@@ -8,9 +8,9 @@ public sealed class CommandLineTests
     [Theory]
     [InlineData("nonsense")]
     [InlineData("version --nonsense")]
-    public async Task A_wrong_command_line_exits_64_and_names_the_help(string line)
+    public async Task Invalid_command_line_exits_64_and_refers_to_the_help(string line)
     {
-        var run = await MbrRun.Of(new FakeConnector(), line.Split(' '));
+        var run = await MbrRun.WithDaemons(new FakeConnector(), line.Split(' '));
 
         Assert.Equal(64, run.ExitCode);
         Assert.StartsWith("MB1001 invalid command line: ", run.Error, StringComparison.Ordinal);
@@ -32,9 +32,9 @@ public sealed class CommandLineTests
     [InlineData("check quorum --warn x", "--warn is x, not a number")]
     [InlineData("completion tcsh", "SHELL is tcsh. ")]
     [InlineData("--json version", "--json must follow the command")]
-    public async Task A_wrong_word_is_named_with_the_one_that_was_probably_meant(string line, string problem)
+    public async Task Usage_error_names_the_invalid_argument_and_suggests_a_correction(string line, string problem)
     {
-        var run = await MbrRun.Of(new FakeConnector(), line.Split(' '));
+        var run = await MbrRun.WithDaemons(new FakeConnector(), line.Split(' '));
 
         Assert.Equal(64, run.ExitCode);
         Assert.Contains($"invalid command line: {problem}", run.Error, StringComparison.Ordinal);
@@ -48,29 +48,29 @@ public sealed class CommandLineTests
     [InlineData("list", 0)]
     [InlineData("show", 0)]
     [InlineData("release", 0)]
-    public async Task A_lock_without_a_possible_name_is_a_wrong_command_line(string verb, int length)
+    public async Task Empty_or_overlong_lock_name_is_a_usage_error(string verb, int length)
     {
         string[] command = verb == "run" ? ["--", "/bin/true"] : [];
-        var run = await MbrRun.Of(new FakeConnector(), ["lock", verb, new string('x', length), .. command]);
+        var run = await MbrRun.WithDaemons(new FakeConnector(), ["lock", verb, new string('x', length), .. command]);
 
         Assert.Equal(64, run.ExitCode);
         Assert.Contains($"invalid command line: a lock name must be 1 to 255 bytes long, but this one is {length} bytes", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Help_is_also_a_word_before_the_command()
+    public async Task Help_subcommand_prints_the_same_as_the_help_option()
     {
-        var word = await MbrRun.Of(new FakeConnector(), "help", "quorum", "watch");
-        var option = await MbrRun.Of(new FakeConnector(), "quorum", "watch", "--help");
+        var subcommand = await MbrRun.WithDaemons(new FakeConnector(), "help", "quorum", "watch");
+        var option = await MbrRun.WithDaemons(new FakeConnector(), "quorum", "watch", "--help");
 
-        Assert.Equal((0, option.Output), (word.ExitCode, word.Output));
-        Assert.Contains("Show the current quorum state", word.Output, StringComparison.Ordinal);
+        Assert.Equal((0, option.Output), (subcommand.ExitCode, subcommand.Output));
+        Assert.Contains("Show the current quorum state", subcommand.Output, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Version_json_has_name_and_version()
     {
-        var run = await MbrRun.Of(new FakeConnector(), "version", "--json");
+        var run = await MbrRun.WithDaemons(new FakeConnector(), "version", "--json");
 
         Assert.Equal(0, run.ExitCode);
         Assert.Equal("mbr", run.Json.GetProperty("name").GetString());

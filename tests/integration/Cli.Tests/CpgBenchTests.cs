@@ -8,7 +8,7 @@ namespace Membership.Cli.Tests;
 public sealed class CpgBenchTests
 {
     [Fact]
-    public void Fields_are_read_where_they_lie_and_unknown_ones_skipped()
+    public void Wire_reader_reads_fields_in_place_and_steps_over_unknown_fields()
     {
         var message = new GroupMessage { Handle = 1, Counter = ulong.MaxValue, Payload = ByteString.CopyFromUtf8("text"), RingId = "r" };
         var reader = new WireReader([.. message.ToByteArray(), 0xa9, 1, 1, 2, 3, 4, 5, 6, 7, 8, 0xa5, 1, 1, 2, 3, 4]);   // Appends a fixed64 and a fixed32 field, as a later version might.
@@ -29,7 +29,7 @@ public sealed class CpgBenchTests
     [InlineData(new byte[] { 0x08, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1 })]
     [InlineData(new byte[] { 0x0b })]
     [InlineData(new byte[] { 0x0a, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1 })]
-    public void Bytes_that_are_no_message_are_refused(byte[] bytes)
+    public void Wire_reader_rejects_malformed_protobuf(byte[] bytes)
     {
         Assert.Throws<InvalidDataException>(() =>
         {
@@ -41,11 +41,11 @@ public sealed class CpgBenchTests
     }
 
     [Fact]
-    public async Task A_member_measures_what_its_group_delivers()
+    public async Task Benchmark_measures_the_messages_delivered_to_its_group()
     {
-        var group = new LoopGroup();
+        var group = new LoopbackGroup();
 
-        var run = await MbrRun.With(group.Setup(), "bench", "cpg", "--group", "orders", "--seconds", "200ms", "--warmup", "20ms", "--outstanding", "8", "--json");
+        var run = await MbrRun.WithSetup(group.CreateSetup(), "bench", "cpg", "--group", "orders", "--seconds", "200ms", "--warmup", "20ms", "--outstanding", "8", "--json");
 
         Assert.Equal("", run.Error);
         Assert.Equal(0, run.ExitCode);
@@ -55,27 +55,27 @@ public sealed class CpgBenchTests
         Assert.True(run.Json.GetProperty("latency_us").GetProperty("self").GetProperty("count").GetInt64() > 0);
         Assert.Equal(System.Text.Json.JsonValueKind.Null, run.Json.GetProperty("latency_us").GetProperty("other").ValueKind);
         Assert.Equal(0, run.Json.GetProperty("order_errors").GetInt64());
-        Assert.InRange(group.MostUnderWay, 1, 8);
-        Assert.Equal("mbr bench cpg", group.Program);
+        Assert.InRange(group.MaxBatchSize, 1, 8);
+        Assert.Equal("mbr bench cpg", group.ClientName);
     }
 
     [Fact]
-    public async Task A_slow_pace_that_is_interrupted_leaves_nothing_outstanding()
+    public async Task Slow_paced_run_that_ends_between_sends_leaves_no_message_outstanding()
     {
-        var group = new LoopGroup { Clock = new(TimeSpan.FromMilliseconds(210)) };
+        var group = new LoopbackGroup { Clock = new(TimeSpan.FromMilliseconds(210)) };
 
-        var run = await MbrRun.With(group.Setup(), "bench", "cpg", "--rate", "5", "--outstanding", "1", "--seconds", "500ms", "--warmup", "0s", "--json");
+        var run = await MbrRun.WithSetup(group.CreateSetup(), "bench", "cpg", "--rate", "5", "--outstanding", "1", "--seconds", "500ms", "--warmup", "0s", "--json");
 
         Assert.Equal("", run.Error);
-        Assert.InRange((long)group.Ordered, 1, 1 + (group.Clock.GetTimestamp() / 200_000_000));
+        Assert.InRange((long)group.OrderedCount, 1, 1 + (group.Clock.GetTimestamp() / 200_000_000));
     }
 
     [Fact]
     public async Task Stalled_members_join_the_group_and_never_read()
     {
-        var group = new LoopGroup();
+        var group = new LoopbackGroup();
 
-        var run = await MbrRun.With(group.Setup(), "bench", "cpg", "--stalled", "3", "--seconds", "200ms", "--warmup", "0s", "--json");
+        var run = await MbrRun.WithSetup(group.CreateSetup(), "bench", "cpg", "--stalled", "3", "--seconds", "200ms", "--warmup", "0s", "--json");
 
         Assert.Equal("", run.Error);
         Assert.Equal(3, run.Json.GetProperty("stalled").GetInt32());
@@ -85,48 +85,48 @@ public sealed class CpgBenchTests
     }
 
     [Fact]
-    public async Task It_waits_for_the_members_it_was_told_of()
+    public async Task Benchmark_sends_nothing_until_the_expected_members_have_joined()
     {
-        var group = new LoopGroup();
+        var group = new LoopbackGroup();
 
-        var run = await MbrRun.With(group.Setup(), "bench", "cpg", "--members", "2", "--seconds", "100ms", "--timeout", "2s");
+        var run = await MbrRun.WithSetup(group.CreateSetup(), "bench", "cpg", "--members", "2", "--seconds", "100ms", "--timeout", "2s");
 
         Assert.Equal(6, run.ExitCode);
         Assert.Contains("waiting for the group's members", run.Error, StringComparison.Ordinal);
-        Assert.Equal(0UL, group.Ordered);
+        Assert.Equal(0UL, group.OrderedCount);
     }
 
     [Fact]
-    public async Task A_gap_is_an_error()
+    public async Task Missing_message_fails_the_benchmark()
     {
-        var run = await MbrRun.With(new LoopGroup { Copies = static number => number == 5 ? 0 : 1 }.Setup(), "bench", "cpg", "--seconds", "200ms", "--warmup", "0s", "--outstanding", "4", "--json");
+        var run = await MbrRun.WithSetup(new LoopbackGroup { DeliveryCount = static number => number == 5 ? 0 : 1 }.CreateSetup(), "bench", "cpg", "--seconds", "200ms", "--warmup", "0s", "--outstanding", "4", "--json");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("MB1801", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_message_delivered_twice_is_an_error()
+    public async Task Duplicate_message_fails_the_benchmark()
     {
-        var run = await MbrRun.With(new LoopGroup { Copies = static number => number == 5 ? 2 : 1 }.Setup(), "bench", "cpg", "--seconds", "200ms", "--warmup", "0s", "--json");
+        var run = await MbrRun.WithSetup(new LoopbackGroup { DeliveryCount = static number => number == 5 ? 2 : 1 }.CreateSetup(), "bench", "cpg", "--seconds", "200ms", "--warmup", "0s", "--json");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("MB1801", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_member_that_is_cut_off_says_why()
+    public async Task Disconnected_member_reports_the_reason()
     {
-        var run = await MbrRun.With(new LoopGroup { CutAt = 5 }.Setup(), "bench", "cpg", "--seconds", "200ms", "--warmup", "0s");
+        var run = await MbrRun.WithSetup(new LoopbackGroup { DisconnectAt = 5 }.CreateSetup(), "bench", "cpg", "--seconds", "200ms", "--warmup", "0s");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("the client did not read", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_group_that_cannot_be_joined_is_named()
+    public async Task Rejected_join_reports_the_group_and_the_reason()
     {
-        var run = await MbrRun.With(new LoopGroup { Refuses = "nobody may" }.Setup(), "bench", "cpg", "--group", "secret", "--seconds", "200ms");
+        var run = await MbrRun.WithSetup(new LoopbackGroup { JoinRejection = "nobody may" }.CreateSetup(), "bench", "cpg", "--group", "secret", "--seconds", "200ms");
 
         Assert.Contains("cannot join the group secret: nobody may", run.Error, StringComparison.Ordinal);
         Assert.NotEqual(0, run.ExitCode);
@@ -140,35 +140,35 @@ public sealed class CpgBenchTests
     [InlineData("--level maybe", "MB1001")]
     public async Task Values_outside_their_limits_are_usage_errors(string options, string code)
     {
-        var run = await MbrRun.Of(new FakeConnector(), ["bench", "cpg", .. options.Split(' ')]);
+        var run = await MbrRun.WithDaemons(new FakeConnector(), ["bench", "cpg", .. options.Split(' ')]);
 
         Assert.Equal(64, run.ExitCode);
         Assert.StartsWith(code + " ", run.Error, StringComparison.Ordinal);
     }
 
     /// <summary>An in-memory daemon with a single one-member group. It orders each message immediately.</summary>
-    private sealed class LoopGroup
+    private sealed class LoopbackGroup
     {
         private ulong _ordered;
-        private bool _isOver;
+        private bool _hasLeft;
 
-        public BrakedClock Clock { get; init; } = new(TimeSpan.FromMicroseconds(100));
+        public ThrottledClock Clock { get; init; } = new(TimeSpan.FromMicroseconds(100));
 
         /// <summary>Returns how many times the message with a given sequence number is delivered.</summary>
-        public Func<ulong, int> Copies { get; init; } = static _ => 1;
+        public Func<ulong, int> DeliveryCount { get; init; } = static _ => 1;
 
         /// <summary>The sequence number at which the member is disconnected instead of receiving the message, or 0 for never.</summary>
-        public ulong CutAt { get; init; }
+        public ulong DisconnectAt { get; init; }
 
         /// <summary>The reason with which every join is rejected, or null to accept joins.</summary>
-        public string? Refuses { get; init; }
+        public string? JoinRejection { get; init; }
 
-        public ulong Ordered => Volatile.Read(ref _ordered);
+        public ulong OrderedCount => Volatile.Read(ref _ordered);
 
         /// <summary>The largest number of messages in one send request.</summary>
-        public int MostUnderWay { get; private set; }
+        public int MaxBatchSize { get; private set; }
 
-        public string Program { get; private set; } = "";
+        public string ClientName { get; private set; } = "";
 
         /// <summary>The number of joins by the benchmark's deliberately stalled members.</summary>
         public int StalledJoins { get; private set; }
@@ -176,47 +176,47 @@ public sealed class CpgBenchTests
         /// <summary>The number of flow control credits that stalled members sent during the run. A credit means that the member has read.</summary>
         public int StalledReads { get; private set; }
 
-        public MbrSetup Setup() => new(FakeConnector.To(new FakeDaemon
+        public MbrSetup CreateSetup() => new(FakeConnector.To(new FakeDaemon
         {
             Status = Clusters.Healthy(),
-            OnGroupRequest = (program, request) => new GroupResponse { Events = { Answers(program, request) } },
+            OnGroupRequest = (clientName, request) => new GroupResponse { Events = { HandleRequest(clientName, request) } },
         }))
         { Time = Clock };
 
-        private IEnumerable<GroupEvent> Answers(string program, GroupRequest request)
+        private IEnumerable<GroupEvent> HandleRequest(string clientName, GroupRequest request)
         {
-            var isStalled = program == "mbr bench stalled";
+            var isStalled = clientName == "mbr bench stalled";
             var self = new GroupMember { Node = 1, Pid = 7, Session = isStalled ? 2U : 1U };
             switch (request.RequestCase)
             {
                 case GroupRequest.RequestOneofCase.Open:
-                    if (!isStalled) Program = program;
+                    if (!isStalled) ClientName = clientName;
                     yield return new GroupEvent { Opened = new SessionOpened { Self = self } };
                     break;
-                case GroupRequest.RequestOneofCase.Join when Refuses is { } why:
-                    yield return new GroupEvent { Refused = new GroupRefused { Handle = request.Join.Handle, Message = why } };
+                case GroupRequest.RequestOneofCase.Join when JoinRejection is { } reason:
+                    yield return new GroupEvent { Refused = new GroupRefused { Handle = request.Join.Handle, Message = reason } };
                     break;
                 case GroupRequest.RequestOneofCase.Join:
                     if (isStalled) StalledJoins++;
                     yield return new GroupEvent { Membership = new GroupMembership { Handle = request.Join.Handle, Members = { self }, Joined = { self }, View = new View { Number = 4 } } };
                     break;
-                case GroupRequest.RequestOneofCase.Credit when isStalled && !_isOver:
+                case GroupRequest.RequestOneofCase.Credit when isStalled && !_hasLeft:
                     StalledReads++;
                     break;
                 case GroupRequest.RequestOneofCase.Leave:
-                    _isOver = true;
+                    _hasLeft = true;
                     yield return new GroupEvent { Membership = new GroupMembership { Handle = request.Leave.Handle, Left = { self }, View = new View { Number = 4 } } };
                     break;
                 case GroupRequest.RequestOneofCase.Send:
-                    MostUnderWay = Math.Max(MostUnderWay, request.Send.Payloads.Count);
+                    MaxBatchSize = Math.Max(MaxBatchSize, request.Send.Payloads.Count);
                     var receipts = new SendReceipts();
                     foreach (var payload in request.Send.Payloads)
                     {
                         var number = ++_ordered;
-                        Clock.Step();
+                        Clock.RecordMessage();
                         receipts.Receipts.Add(new Receipt { Counter = number, Seq = number });
-                        if (number == CutAt) yield return new GroupEvent { Cut = new Cut { Reason = "the client did not read" } };
-                        else for (var copy = 0; copy < Copies(number); copy++) yield return new GroupEvent { Position = number, Message = new GroupMessage { Handle = 1, Sender = self, Seq = number, Payload = payload } };
+                        if (number == DisconnectAt) yield return new GroupEvent { Cut = new Cut { Reason = "the client did not read" } };
+                        else for (var copy = 0; copy < DeliveryCount(number); copy++) yield return new GroupEvent { Position = number, Message = new GroupMessage { Handle = 1, Sender = self, Seq = number, Payload = payload } };
                     }
                     yield return new GroupEvent { Receipts = receipts };
                     break;

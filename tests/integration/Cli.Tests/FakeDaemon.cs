@@ -21,7 +21,7 @@ internal sealed class FakeDaemon
     public List<SubscribeResponse> Stream { get; } = [];
 
     /// <summary>Produces further Subscribe responses after those in <see cref="Stream"/>.</summary>
-    public Func<CancellationToken, IAsyncEnumerable<SubscribeResponse>>? Live { get; set; }
+    public Func<CancellationToken, IAsyncEnumerable<SubscribeResponse>>? LiveStream { get; set; }
 
     /// <summary>Whether streams end after their last item, as they do when a daemon shuts down.</summary>
     public bool StreamsEnd { get; set; }
@@ -37,7 +37,7 @@ internal sealed class FakeDaemon
     public ConcurrentQueue<(byte[] Payload, DeliveryLevel Level)> Received { get; } = [];
 
     /// <summary>The quorum states that WatchQuorum streams. GetQuorum returns the last one, and never completes if the list is empty.</summary>
-    public List<Quorum> Verdicts { get; } = [];
+    public List<Quorum> QuorumStates { get; } = [];
 
     /// <summary>All process groups of the cluster, sorted by name.</summary>
     public List<Group> GroupList { get; } = [];
@@ -46,7 +46,7 @@ internal sealed class FakeDaemon
     public List<WatchGroupResponse> GroupEvents { get; } = [];
 
     /// <summary>The error with which WatchGroup fails after <see cref="GroupEvents"/>. If null, <see cref="StreamsEnd"/> applies.</summary>
-    public RpcException? WatchEnds { get; set; }
+    public RpcException? GroupWatchError { get; set; }
 
     /// <summary>The recorded requests in order: those that change or watch something, and all group session requests except flow control credits.</summary>
     public ConcurrentQueue<object> Requests { get; } = [];
@@ -58,7 +58,7 @@ internal sealed class FakeDaemon
     public ResourceTable? Resources { get; set; }
 
     /// <summary>The tables that WatchResources streams after <see cref="Resources"/>. The stream then stays open.</summary>
-    public List<ResourceTable> ResourceSteps { get; } = [];
+    public List<ResourceTable> ResourceUpdates { get; } = [];
 
     /// <summary>Applies a request to a copy of <see cref="Resources"/>. The copy then becomes the current table.</summary>
     public Action<object, ResourceTable> OnResourceChange { get; set; } = static (_, _) => { };
@@ -70,16 +70,16 @@ internal sealed class FakeDaemon
     public MachineTable? Machines { get; set; }
 
     /// <summary>The tables that WatchMachines streams after <see cref="Machines"/>. The stream then stays open.</summary>
-    public List<MachineTable> MachineSteps { get; } = [];
+    public List<MachineTable> MachineUpdates { get; } = [];
 
     /// <summary>Applies an operator's power request to a copy of <see cref="Machines"/>. The copy then becomes the current table.</summary>
-    public Action<SwitchMachineRequest, MachineTable> OnSwitch { get; set; } = static (_, _) => { };
+    public Action<SwitchMachineRequest, MachineTable> OnPowerRequest { get; set; } = static (_, _) => { };
 
     /// <summary>The response to TestMachine: the power state that the fence devices report.</summary>
-    public TestMachineResponse PowerTest { get; set; } = new();
+    public TestMachineResponse FenceTestResponse { get; set; } = new();
 
     /// <summary>The past fencing operations, newest first.</summary>
-    public List<SwitchedOff> Shots { get; } = [];
+    public List<SwitchedOff> FencingHistory { get; } = [];
 
     /// <summary>Called when the daemon receives a request to leave the cluster.</summary>
     public Action OnLeave { get; set; } = static () => { };
@@ -103,70 +103,70 @@ internal sealed class FakeDaemon
     public static RpcException Error(StatusCode code, string detail) => new(new global::Grpc.Core.Status(code, detail));
 
     /// <summary>A call invoker that reaches this fake in memory, without a socket.</summary>
-    public InMemoryCallInvoker Calls => new(static () => CancellationToken.None, binder =>
+    public InMemoryCallInvoker CallInvoker => new(static () => CancellationToken.None, binder =>
     {
-        MembershipService.BindService(binder, new RingCalls(this));
-        QuorumService.BindService(binder, new QuorumCalls(this));
-        GroupService.BindService(binder, new GroupCalls(this));
-        AdminService.BindService(binder, new AdminCalls(this));
-        ProblemService.BindService(binder, new ProblemCalls(this));
-        if (Resources is not null) ResourceService.BindService(binder, new ResourceCalls(this));
-        if (Machines is not null) FencingService.BindService(binder, new FencingCalls(this));
-        if (History is not null) HistoryService.BindService(binder, new HistoryCalls(this));
-        if (WhatIf is not null) WhatIfService.BindService(binder, new WhatIfCalls(this));
+        MembershipService.BindService(binder, new FakeMembershipService(this));
+        QuorumService.BindService(binder, new FakeQuorumService(this));
+        GroupService.BindService(binder, new FakeGroupService(this));
+        AdminService.BindService(binder, new FakeAdminService(this));
+        ProblemService.BindService(binder, new FakeProblemService(this));
+        if (Resources is not null) ResourceService.BindService(binder, new FakeResourceService(this));
+        if (Machines is not null) FencingService.BindService(binder, new FakeFencingService(this));
+        if (History is not null) HistoryService.BindService(binder, new FakeHistoryService(this));
+        if (WhatIf is not null) WhatIfService.BindService(binder, new FakeWhatIfService(this));
     });
 
     /// <summary>Starts a real gRPC server for the ring, quorum and group services of this fake.</summary>
     public Task<GrpcServer> ServeAsync(GrpcServerSettings settings) => GrpcServer.StartAsync(settings, endpoints =>
     {
-        endpoints.MapGrpcService(new RingCalls(this));
-        endpoints.MapGrpcService(new QuorumCalls(this));
-        endpoints.MapGrpcService(new GroupCalls(this));
+        endpoints.MapGrpcService(new FakeMembershipService(this));
+        endpoints.MapGrpcService(new FakeQuorumService(this));
+        endpoints.MapGrpcService(new FakeGroupService(this));
     }, CancellationToken.None);
 
-    private async Task GiveAsync<T>(IEnumerable<T> items, IServerStreamWriter<T> stream, ServerCallContext context)
+    private async Task WriteItemsAsync<T>(IEnumerable<T> items, IServerStreamWriter<T> stream, ServerCallContext context)
     {
         if (Failure is { } failure) throw failure;
         foreach (var item in items) await stream.WriteAsync(item, context.CancellationToken);
     }
 
-    private Task StayAsync(ServerCallContext context) => StreamsEnd ? Task.CompletedTask : Task.Delay(Timeout.Infinite, context.CancellationToken);
+    private Task KeepOpenAsync(ServerCallContext context) => StreamsEnd ? Task.CompletedTask : Task.Delay(Timeout.Infinite, context.CancellationToken);
 
-    private async Task<T> AnswerAsync<T>(Func<T?> answer, ServerCallContext context) where T : class
+    private async Task<T> RespondAsync<T>(Func<T?> answer, ServerCallContext context) where T : class
     {
         if (Failure is { } failure) throw failure;
-        if (answer() is { } given) return given;
+        if (answer() is { } result) return result;
         await Task.Delay(Timeout.Infinite, context.CancellationToken);
         throw new InvalidOperationException("the delay only ends by cancellation");
     }
 
-    private Task<T> ChangeAsync<T>(object request, Func<T?> answer, ServerCallContext context) where T : class => AnswerAsync(
+    private Task<T> RecordAndRespondAsync<T>(object request, Func<T?> answer, ServerCallContext context) where T : class => RespondAsync(
         () =>
         {
             Requests.Enqueue(request);
             return answer();
         }, context);
 
-    private sealed class RingCalls(FakeDaemon daemon) : MembershipService.MembershipServiceBase
+    private sealed class FakeMembershipService(FakeDaemon daemon) : MembershipService.MembershipServiceBase
     {
-        public override Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context) => daemon.AnswerAsync(() => daemon.Status, context);
+        public override Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context) => daemon.RespondAsync(() => daemon.Status, context);
 
         public override async Task WatchViews(WatchViewsRequest request, IServerStreamWriter<WatchViewsResponse> responseStream, ServerCallContext context)
         {
-            await daemon.GiveAsync(daemon.Views.Select(static view => new WatchViewsResponse { View = view }), responseStream, context);
-            await daemon.StayAsync(context);
+            await daemon.WriteItemsAsync(daemon.Views.Select(static view => new WatchViewsResponse { View = view }), responseStream, context);
+            await daemon.KeepOpenAsync(context);
         }
 
         public override async Task Subscribe(SubscribeRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context)
         {
             var position = request.AfterPosition;
             daemon.Requests.Enqueue(request);
-            await daemon.GiveAsync(daemon.Stream.Select(Numbered), responseStream, context);
-            if (daemon.Live is { } live)
-                await foreach (var item in live(context.CancellationToken)) await responseStream.WriteAsync(Numbered(item), context.CancellationToken);
-            await daemon.StayAsync(context);
+            await daemon.WriteItemsAsync(daemon.Stream.Select(AssignPositions), responseStream, context);
+            if (daemon.LiveStream is { } live)
+                await foreach (var item in live(context.CancellationToken)) await responseStream.WriteAsync(AssignPositions(item), context.CancellationToken);
+            await daemon.KeepOpenAsync(context);
 
-            SubscribeResponse Numbered(SubscribeResponse response)
+            SubscribeResponse AssignPositions(SubscribeResponse response)
             {
                 foreach (var item in response.Events) item.Position = ++position;
                 return response;
@@ -190,39 +190,39 @@ internal sealed class FakeDaemon
         }
     }
 
-    private sealed class QuorumCalls(FakeDaemon daemon) : QuorumService.QuorumServiceBase
+    private sealed class FakeQuorumService(FakeDaemon daemon) : QuorumService.QuorumServiceBase
     {
         public override Task<GetQuorumResponse> GetQuorum(GetQuorumRequest request, ServerCallContext context) =>
-            daemon.AnswerAsync(() => daemon.Verdicts is [.., var last] ? new GetQuorumResponse { Quorum = last } : null, context);
+            daemon.RespondAsync(() => daemon.QuorumStates is [.., var last] ? new GetQuorumResponse { Quorum = last } : null, context);
 
         public override async Task WatchQuorum(WatchQuorumRequest request, IServerStreamWriter<WatchQuorumResponse> responseStream, ServerCallContext context)
         {
-            await daemon.GiveAsync(daemon.Verdicts.Select(static verdict => new WatchQuorumResponse { Quorum = verdict }), responseStream, context);
-            await daemon.StayAsync(context);
+            await daemon.WriteItemsAsync(daemon.QuorumStates.Select(static state => new WatchQuorumResponse { Quorum = state }), responseStream, context);
+            await daemon.KeepOpenAsync(context);
         }
     }
 
-    private sealed class AdminCalls(FakeDaemon daemon) : AdminService.AdminServiceBase
+    private sealed class FakeAdminService(FakeDaemon daemon) : AdminService.AdminServiceBase
     {
         public override Task<SetVotesResponse> SetVotes(SetVotesRequest request, ServerCallContext context) =>
-            daemon.ChangeAsync(request, static () => new SetVotesResponse { VotesExpected = 6 }, context);
+            daemon.RecordAndRespondAsync(request, static () => new SetVotesResponse { VotesExpected = 6 }, context);
 
         public override Task<SetExpectedVotesResponse> SetExpectedVotes(SetExpectedVotesRequest request, ServerCallContext context) =>
-            daemon.ChangeAsync(request, () => new SetExpectedVotesResponse { VotesNeeded = (request.Votes / 2) + 1 }, context);
+            daemon.RecordAndRespondAsync(request, () => new SetExpectedVotesResponse { VotesNeeded = (request.Votes / 2) + 1 }, context);
 
         public override Task<CancelWaitForAllResponse> CancelWaitForAll(CancelWaitForAllRequest request, ServerCallContext context) =>
-            daemon.ChangeAsync(request, static () => new CancelWaitForAllResponse(), context);
+            daemon.RecordAndRespondAsync(request, static () => new CancelWaitForAllResponse(), context);
 
-        public override Task<LeaveResponse> Leave(LeaveRequest request, ServerCallContext context) => daemon.ChangeAsync(
+        public override Task<LeaveResponse> Leave(LeaveRequest request, ServerCallContext context) => daemon.RecordAndRespondAsync(
             request, () =>
             {
                 daemon.OnLeave();
                 return new LeaveResponse();
             }, context);
 
-        public override Task<ReloadResponse> Reload(ReloadRequest request, ServerCallContext context) => daemon.ChangeAsync(request, () => daemon.Reload, context);
+        public override Task<ReloadResponse> Reload(ReloadRequest request, ServerCallContext context) => daemon.RecordAndRespondAsync(request, () => daemon.Reload, context);
 
-        public override Task<GetConfigurationResponse> GetConfiguration(GetConfigurationRequest request, ServerCallContext context) => daemon.AnswerAsync(
+        public override Task<GetConfigurationResponse> GetConfiguration(GetConfigurationRequest request, ServerCallContext context) => daemon.RespondAsync(
             () => daemon.Configurations.Count switch
             {
                 0 => throw Error(StatusCode.Unimplemented, "GetConfiguration"),
@@ -230,12 +230,12 @@ internal sealed class FakeDaemon
                 _ => daemon.Configurations.Dequeue(),
             }, context);
 
-        public override Task<WhoAmIResponse> WhoAmI(WhoAmIRequest request, ServerCallContext context) => daemon.AnswerAsync(() => daemon.WhoAmI(request), context);
+        public override Task<WhoAmIResponse> WhoAmI(WhoAmIRequest request, ServerCallContext context) => daemon.RespondAsync(() => daemon.WhoAmI(request), context);
     }
 
-    private sealed class ProblemCalls(FakeDaemon daemon) : ProblemService.ProblemServiceBase
+    private sealed class FakeProblemService(FakeDaemon daemon) : ProblemService.ProblemServiceBase
     {
-        public override Task<HideProblemResponse> HideProblem(HideProblemRequest request, ServerCallContext context) => daemon.ChangeAsync(
+        public override Task<HideProblemResponse> HideProblem(HideProblemRequest request, ServerCallContext context) => daemon.RecordAndRespondAsync(
             request, () =>
             {
                 var problem = daemon.Status!.Problems.FirstOrDefault(problem => problem.Id == request.Id) ?? throw Error(StatusCode.NotFound, $"there is no problem {request.Id} now");
@@ -244,34 +244,34 @@ internal sealed class FakeDaemon
             }, context);
     }
 
-    private sealed class ResourceCalls(FakeDaemon daemon) : ResourceService.ResourceServiceBase
+    private sealed class FakeResourceService(FakeDaemon daemon) : ResourceService.ResourceServiceBase
     {
         public override Task<GetResourcesResponse> GetResources(GetResourcesRequest request, ServerCallContext context) =>
-            daemon.AnswerAsync(() => new GetResourcesResponse { Table = daemon.Resources }, context);
+            daemon.RespondAsync(() => new GetResourcesResponse { Table = daemon.Resources }, context);
 
         public override async Task WatchResources(WatchResourcesRequest request, IServerStreamWriter<WatchResourcesResponse> responseStream, ServerCallContext context)
         {
-            await daemon.GiveAsync(daemon.ResourceSteps.Prepend(daemon.Resources!).Select(static table => new WatchResourcesResponse { Table = table }), responseStream, context);
-            await daemon.StayAsync(context);
+            await daemon.WriteItemsAsync(daemon.ResourceUpdates.Prepend(daemon.Resources!).Select(static table => new WatchResourcesResponse { Table = table }), responseStream, context);
+            await daemon.KeepOpenAsync(context);
         }
 
-        public override Task<ActOnResourceResponse> ActOnResource(ActOnResourceRequest request, ServerCallContext context) => daemon.ChangeAsync(
+        public override Task<ActOnResourceResponse> ActOnResource(ActOnResourceRequest request, ServerCallContext context) => daemon.RecordAndRespondAsync(
             request, () =>
             {
-                var table = Change(request);
+                var table = ApplyChange(request);
                 return new ActOnResourceResponse { Resource = table.Resources.Single(resource => resource.Name == request.Name), Era = table.Era, Place = table.Place };
             }, context);
 
         public override Task<SetNodeStandbyResponse> SetNodeStandby(SetNodeStandbyRequest request, ServerCallContext context) =>
-            daemon.ChangeAsync(request, () => new SetNodeStandbyResponse { Table = Change(request) }, context);
+            daemon.RecordAndRespondAsync(request, () => new SetNodeStandbyResponse { Table = ApplyChange(request) }, context);
 
         public override Task<ConfirmNodeDownResponse> ConfirmNodeDown(ConfirmNodeDownRequest request, ServerCallContext context) =>
-            daemon.ChangeAsync(request, () => new ConfirmNodeDownResponse { Table = Change(request) }, context);
+            daemon.RecordAndRespondAsync(request, () => new ConfirmNodeDownResponse { Table = ApplyChange(request) }, context);
 
         public override Task<ExplainResourceResponse> ExplainResource(ExplainResourceRequest request, ServerCallContext context) =>
-            daemon.AnswerAsync(() => daemon.Explanation, context);
+            daemon.RespondAsync(() => daemon.Explanation, context);
 
-        private ResourceTable Change(object request)
+        private ResourceTable ApplyChange(object request)
         {
             var table = daemon.Resources!.Clone();
             table.Place++;
@@ -280,57 +280,57 @@ internal sealed class FakeDaemon
         }
     }
 
-    private sealed class HistoryCalls(FakeDaemon daemon) : HistoryService.HistoryServiceBase
+    private sealed class FakeHistoryService(FakeDaemon daemon) : HistoryService.HistoryServiceBase
     {
-        public override Task<GetHistoryResponse> GetHistory(GetHistoryRequest request, ServerCallContext context) => daemon.AnswerAsync(() => daemon.History!(request), context);   // The service is bound only if History is set.
+        public override Task<GetHistoryResponse> GetHistory(GetHistoryRequest request, ServerCallContext context) => daemon.RespondAsync(() => daemon.History!(request), context);   // The service is bound only if History is set.
 
         public override Task<GetDecisionsResponse> GetDecisions(GetDecisionsRequest request, ServerCallContext context) =>
-            daemon.AnswerAsync(() => new GetDecisionsResponse { File = Google.Protobuf.ByteString.CopyFromUtf8(request.WithoutText ? "{}\n" : "{\"node\":2}\n") }, context);
+            daemon.RespondAsync(() => new GetDecisionsResponse { File = Google.Protobuf.ByteString.CopyFromUtf8(request.WithoutText ? "{}\n" : "{\"node\":2}\n") }, context);
     }
 
-    private sealed class WhatIfCalls(FakeDaemon daemon) : WhatIfService.WhatIfServiceBase
+    private sealed class FakeWhatIfService(FakeDaemon daemon) : WhatIfService.WhatIfServiceBase
     {
-        public override Task<SimulateResponse> Simulate(SimulateRequest request, ServerCallContext context) => daemon.AnswerAsync(() => daemon.WhatIf!(request), context);   // The service is bound only if WhatIf is set.
+        public override Task<SimulateResponse> Simulate(SimulateRequest request, ServerCallContext context) => daemon.RespondAsync(() => daemon.WhatIf!(request), context);   // The service is bound only if WhatIf is set.
     }
 
-    private sealed class FencingCalls(FakeDaemon daemon) : FencingService.FencingServiceBase
+    private sealed class FakeFencingService(FakeDaemon daemon) : FencingService.FencingServiceBase
     {
         public override Task<GetMachinesResponse> GetMachines(GetMachinesRequest request, ServerCallContext context) =>
-            daemon.AnswerAsync(() => new GetMachinesResponse { Table = daemon.Machines }, context);
+            daemon.RespondAsync(() => new GetMachinesResponse { Table = daemon.Machines }, context);
 
         public override async Task WatchMachines(WatchMachinesRequest request, IServerStreamWriter<WatchMachinesResponse> responseStream, ServerCallContext context)
         {
-            await daemon.GiveAsync(daemon.MachineSteps.Prepend(daemon.Machines!).Select(static table => new WatchMachinesResponse { Table = table }), responseStream, context);
-            await daemon.StayAsync(context);
+            await daemon.WriteItemsAsync(daemon.MachineUpdates.Prepend(daemon.Machines!).Select(static table => new WatchMachinesResponse { Table = table }), responseStream, context);
+            await daemon.KeepOpenAsync(context);
         }
 
-        public override Task<TestMachineResponse> TestMachine(TestMachineRequest request, ServerCallContext context) => daemon.ChangeAsync(request, () => daemon.PowerTest, context);
+        public override Task<TestMachineResponse> TestMachine(TestMachineRequest request, ServerCallContext context) => daemon.RecordAndRespondAsync(request, () => daemon.FenceTestResponse, context);
 
-        public override Task<SwitchMachineResponse> SwitchMachine(SwitchMachineRequest request, ServerCallContext context) => daemon.ChangeAsync(
+        public override Task<SwitchMachineResponse> SwitchMachine(SwitchMachineRequest request, ServerCallContext context) => daemon.RecordAndRespondAsync(
             request, () =>
             {
                 var table = daemon.Machines!.Clone();
                 table.Place++;
-                daemon.OnSwitch(request, table);
+                daemon.OnPowerRequest(request, table);
                 return new SwitchMachineResponse { Table = daemon.Machines = table };
             }, context);
 
         public override Task<GetFencingHistoryResponse> GetFencingHistory(GetFencingHistoryRequest request, ServerCallContext context) =>
-            daemon.AnswerAsync(() => new GetFencingHistoryResponse { Events = { daemon.Shots } }, context);
+            daemon.RespondAsync(() => new GetFencingHistoryResponse { Events = { daemon.FencingHistory } }, context);
     }
 
-    private sealed class GroupCalls(FakeDaemon daemon) : GroupService.GroupServiceBase
+    private sealed class FakeGroupService(FakeDaemon daemon) : GroupService.GroupServiceBase
     {
-        private const int Page = 2; // Small, so that tests cover pagination.
+        private const int PageSize = 2; // Small, so that tests cover pagination.
 
-        public override Task<ListGroupsResponse> ListGroups(ListGroupsRequest request, ServerCallContext context) => daemon.AnswerAsync(
+        public override Task<ListGroupsResponse> ListGroups(ListGroupsRequest request, ServerCallContext context) => daemon.RespondAsync(
             () =>
             {
                 var rest = daemon.GroupList.Where(group => string.CompareOrdinal(group.Name, request.After) > 0).ToList();
-                return new ListGroupsResponse { More = rest.Count > Page, Groups = { rest.Take(Page) } };
+                return new ListGroupsResponse { More = rest.Count > PageSize, Groups = { rest.Take(PageSize) } };
             }, context);
 
-        public override Task<GetGroupResponse> GetGroup(GetGroupRequest request, ServerCallContext context) => daemon.AnswerAsync(
+        public override Task<GetGroupResponse> GetGroup(GetGroupRequest request, ServerCallContext context) => daemon.RespondAsync(
             () => daemon.GroupList.Find(each => each.Name == request.Group) is { } found
                 ? new GetGroupResponse { Group = found, View = Clusters.View(1, [1, 2]) }
                 : throw Error(StatusCode.NotFound, $"nobody is in group {request.Group}"), context);
@@ -338,20 +338,20 @@ internal sealed class FakeDaemon
         public override async Task WatchGroup(WatchGroupRequest request, IServerStreamWriter<WatchGroupResponse> responseStream, ServerCallContext context)
         {
             daemon.Requests.Enqueue(request);
-            await daemon.GiveAsync(daemon.GroupEvents, responseStream, context);
-            if (daemon.WatchEnds is { } end) throw end;
-            await daemon.StayAsync(context);
+            await daemon.WriteItemsAsync(daemon.GroupEvents, responseStream, context);
+            if (daemon.GroupWatchError is { } end) throw end;
+            await daemon.KeepOpenAsync(context);
         }
 
         public override async Task Session(IAsyncStreamReader<GroupRequest> requestStream, IServerStreamWriter<GroupResponse> responseStream, ServerCallContext context)
         {
             if (daemon.Failure is { } failure) throw failure;
-            var program = "";
+            var clientName = "";
             await foreach (var request in requestStream.ReadAllAsync(context.CancellationToken))
             {
-                program = request.Open?.Name ?? program;
+                clientName = request.Open?.Name ?? clientName;
                 if (request.Credit is null) daemon.Requests.Enqueue(request);
-                if (daemon.OnGroupRequest(program, request) is { } answer) await responseStream.WriteAsync(answer, context.CancellationToken);
+                if (daemon.OnGroupRequest(clientName, request) is { } answer) await responseStream.WriteAsync(answer, context.CancellationToken);
             }
         }
     }
@@ -374,14 +374,14 @@ internal sealed class FakeConnector : IDaemonConnector
 
     public Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) =>
         _daemons.TryGetValue(options.Endpoint, out var daemon)
-            ? Task.FromResult(MembershipClient.Create(options, static () => new Random(1), daemon.Calls))
+            ? Task.FromResult(MembershipClient.Create(options, static () => new Random(1), daemon.CallInvoker))
             : throw new CliException(ErrorCatalogue.SocketMissing, ("socket", options.Endpoint));
 
     public int? GetListenerProcessId(string socket) => Environment.ProcessId;
 }
 
 /// <summary>Simulates a daemon that accepts the connection but never responds.</summary>
-internal sealed class SilentConnector : IDaemonConnector
+internal sealed class UnresponsiveConnector : IDaemonConnector
 {
     public async Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken)
     {

@@ -9,7 +9,7 @@ namespace Membership.Cli.Tests;
 public sealed class FenceTests
 {
     // n2 has two PDU outlets (redundant power supplies) and a BMC as fallback. No node can reach the fence device of n3.
-    private static FakeDaemon Daemon()
+    private static FakeDaemon CreateDaemon()
     {
         var daemon = new FakeDaemon
         {
@@ -37,38 +37,38 @@ public sealed class FenceTests
                 },
             },
         };
-        daemon.Verdicts.Add(new Quorum { Quorate = true, Votes = 3, VotesNeeded = 2, Members = { new QuorumMember { Node = 2, Votes = 1, Present = true } } });
+        daemon.QuorumStates.Add(new Quorum { Quorate = true, Votes = 3, VotesNeeded = 2, Members = { new QuorumMember { Node = 2, Votes = 1, Present = true } } });
         return daemon;
 
         static PowerDevice Device(uint level, string agent, string address) => new() { Level = level, Agent = agent, Address = address };
     }
 
     /// <summary>Creates a daemon that carries out a power request for n2, reporting two further state changes.</summary>
-    private static FakeDaemon Obedient()
+    private static FakeDaemon CreateDaemonWithWorkingDevices()
     {
-        var daemon = Daemon();
-        daemon.OnSwitch = (request, table) =>
+        var daemon = CreateDaemon();
+        daemon.OnPowerRequest = (request, table) =>
         {
             (table.Machines[1].WantedOff, table.Machines[1].State, table.Machines[1].Text) = (!request.On, request.On ? MachineState.ComingBack : MachineState.GoingOff, request.On ? "" : "what runs there moves away first");
-            daemon.MachineSteps.AddRange([Step(table, request.On ? MachineState.ComingBack : MachineState.SwitchingOff, 1), Step(table, request.On ? MachineState.Starting : MachineState.Off, 2)]);
+            daemon.MachineUpdates.AddRange([NextTable(table, request.On ? MachineState.ComingBack : MachineState.SwitchingOff, 1), NextTable(table, request.On ? MachineState.Starting : MachineState.Off, 2)]);
         };
         return daemon;
 
-        static MachineTable Step(MachineTable table, MachineState state, uint later)
+        static MachineTable NextTable(MachineTable table, MachineState state, uint positionOffset)
         {
             var next = table.Clone();
-            next.Place += later;
+            next.Place += positionOffset;
             (next.Machines[1].State, next.Machines[1].Text) = (state, "");
             return next;
         }
     }
 
-    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) => MbrRun.Of(FakeConnector.To(daemon), arguments);
+    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) => MbrRun.WithDaemons(FakeConnector.To(daemon), arguments);
 
     [Fact]
-    public async Task List_shows_what_cuts_whose_power_and_whom_it_answers()
+    public async Task List_shows_each_nodes_fence_devices_and_which_nodes_can_reach_them()
     {
-        var run = await Run(Daemon(), "fence", "list");
+        var run = await Run(CreateDaemon(), "fence", "list");
 
         Assert.Equal("", run.Error);
         Assert.Equal(
@@ -85,7 +85,7 @@ public sealed class FenceTests
     [Fact]
     public async Task Json_has_every_field_in_snake_case()
     {
-        var run = await Run(Daemon(), "fence", "list", "--json");
+        var run = await Run(CreateDaemon(), "fence", "list", "--json");
 
         Assert.Equal(
             """{"id":1,"name":"n1","state":"on","text":"","devices":[],"reach":[],"answered_ms_ago":null,"watchdog_ms":10000,"switched_off_by":null,"times_off":0,"wanted_off":false,"needs_operator":false,"outcome":""}""",
@@ -95,27 +95,27 @@ public sealed class FenceTests
     }
 
     [Fact]
-    public async Task Test_says_what_the_devices_say_and_fails_where_they_say_nothing()
+    public async Task Fence_test_prints_the_power_state_and_fails_if_the_devices_do_not_respond()
     {
-        var daemon = Daemon();
-        daemon.PowerTest = new TestMachineResponse { Answer = PowerAnswer.On, Reason = "fence_apc 10.0.9.1 says on", TookMs = 400 };
+        var daemon = CreateDaemon();
+        daemon.FenceTestResponse = new TestMachineResponse { Answer = PowerAnswer.On, Reason = "fence_apc 10.0.9.1 says on", TookMs = 400 };
         var on = await Run(daemon, "fence", "test", "n2");
-        daemon.PowerTest = new TestMachineResponse { Answer = PowerAnswer.Unknown, Reason = "no route to 10.0.9.13." };
-        var silent = await Run(daemon, "fence", "test", "n3");
+        daemon.FenceTestResponse = new TestMachineResponse { Answer = PowerAnswer.Unknown, Reason = "no route to 10.0.9.13." };
+        var unresponsive = await Run(daemon, "fence", "test", "n3");
 
         Assert.Equal(("n2 is on according to its fence devices (took 0.4s): fence_apc 10.0.9.1 says on\n", 0), (on.Output, on.ExitCode));
-        Assert.Equal(1, silent.ExitCode);
-        Assert.StartsWith("MB1322 the fence devices of n3 did not report its power state: no route to 10.0.9.13\n", silent.Error, StringComparison.Ordinal);
+        Assert.Equal(1, unresponsive.ExitCode);
+        Assert.StartsWith("MB1322 the fence devices of n3 did not report its power state: no route to 10.0.9.13\n", unresponsive.Error, StringComparison.Ordinal);
         Assert.Equal([new TestMachineRequest { Node = 2 }, new TestMachineRequest { Node = 3 }], daemon.Requests);
     }
 
     [Fact]
-    public async Task Off_says_what_moves_away_has_the_name_typed_and_waits_until_the_machine_is_off()
+    public async Task Fence_off_lists_affected_resources_asks_for_confirmation_and_waits_for_power_off()
     {
-        var daemon = Obedient();
+        var daemon = CreateDaemonWithWorkingDevices();
         var setup = new MbrSetup(FakeConnector.To(daemon)) { Terminal = Terminal.Plain with { IsLive = true } };
 
-        var run = await MbrRun.With(setup with { Typed = "n2\n" }, "fence", "off", "n2");
+        var run = await MbrRun.WithSetup(setup with { TerminalInput = "n2\n" }, "fence", "off", "n2");
 
         Assert.Equal("db will be moved off n2 first. Any resource that no other node can run stops when the node powers off.\nType n2 to power it off: ", run.Error);
         Assert.Equal("n2: what runs there moves away first\nn2 is switching off\nn2 is off\n", run.Output);
@@ -123,12 +123,12 @@ public sealed class FenceTests
     }
 
     [Fact]
-    public async Task Off_says_when_the_rest_would_lose_quorum()
+    public async Task Fence_off_warns_if_the_remaining_nodes_would_lose_quorum()
     {
-        var daemon = Daemon();
-        daemon.Verdicts[0].Votes = 2;
+        var daemon = CreateDaemon();
+        daemon.QuorumStates[0].Votes = 2;
 
-        var run = await MbrRun.With(new MbrSetup(FakeConnector.To(daemon)) { Typed = "" }, "fence", "off", "n2");
+        var run = await MbrRun.WithSetup(new MbrSetup(FakeConnector.To(daemon)) { TerminalInput = "" }, "fence", "off", "n2");
 
         Assert.Contains("Without n2, this partition has 1 of the 2 votes it needs. It will lose quorum and all resources will stop.\n", run.Error, StringComparison.Ordinal);
     }
@@ -138,12 +138,12 @@ public sealed class FenceTests
     [InlineData("\n", null, "MB1018 n2 was not powered off: no name was entered\n")]
     [InlineData(null, "n1", "MB1018 n2 was not powered off: n1 does not match the node name\n")]
     [InlineData(null, null, "MB1018 n2 was not powered off: confirmation is required, but standard input is not a terminal\n")]
-    public async Task Whoever_does_not_type_its_name_switches_nothing_off(string? typed, string? yes, string error)
+    public async Task Fence_off_sends_no_request_unless_the_node_name_is_confirmed(string? typed, string? yes, string error)
     {
-        var daemon = Daemon();
-        var setup = new MbrSetup(FakeConnector.To(daemon)) { Typed = typed, Input = typed is null ? Encoding.UTF8.GetBytes("n2\n") : null };
+        var daemon = CreateDaemon();
+        var setup = new MbrSetup(FakeConnector.To(daemon)) { TerminalInput = typed, Input = typed is null ? Encoding.UTF8.GetBytes("n2\n") : null };
 
-        var run = await MbrRun.With(setup, ["fence", "off", "n2", .. yes is null ? Array.Empty<string>() : ["--yes", yes]]);
+        var run = await MbrRun.WithSetup(setup, ["fence", "off", "n2", .. yes is null ? Array.Empty<string>() : ["--yes", yes]]);
 
         Assert.Equal(64, run.ExitCode);
         Assert.Contains(error, run.Error, StringComparison.Ordinal);
@@ -151,9 +151,9 @@ public sealed class FenceTests
     }
 
     [Fact]
-    public async Task On_waits_until_the_machine_has_power()
+    public async Task Fence_on_waits_until_the_node_has_power()
     {
-        var daemon = Obedient();
+        var daemon = CreateDaemonWithWorkingDevices();
 
         var run = await Run(daemon, "fence", "on", "n2", "--json");
 
@@ -162,10 +162,10 @@ public sealed class FenceTests
     }
 
     [Fact]
-    public async Task What_does_not_go_off_in_time_says_how_the_last_attempt_ended()
+    public async Task Fence_off_timeout_reports_the_outcome_of_the_last_attempt()
     {
-        var daemon = Daemon();
-        daemon.OnSwitch = static (_, table) => (table.Machines[1].WantedOff, table.Machines[1].State, table.Machines[1].Outcome) = (true, MachineState.GoingOff, "fence_apc 10.0.9.1 says ok, and the machine is on.");
+        var daemon = CreateDaemon();
+        daemon.OnPowerRequest = static (_, table) => (table.Machines[1].WantedOff, table.Machines[1].State, table.Machines[1].Outcome) = (true, MachineState.GoingOff, "fence_apc 10.0.9.1 says ok, and the machine is on.");
 
         var run = await Run(daemon, "fence", "off", "n2", "--yes", "n2", "--wait", "50ms");
 
@@ -174,10 +174,10 @@ public sealed class FenceTests
     }
 
     [Fact]
-    public async Task What_the_devices_could_not_switch_off_is_no_success()
+    public async Task Fence_off_fails_if_the_node_is_still_on()
     {
-        var daemon = Daemon();
-        daemon.OnSwitch = static (_, table) => table.Machines[1].Outcome = "fence_apc 10.0.9.1 says on.";
+        var daemon = CreateDaemon();
+        daemon.OnPowerRequest = static (_, table) => table.Machines[1].Outcome = "fence_apc 10.0.9.1 says on.";
 
         var run = await Run(daemon, "fence", "off", "n2", "--yes", "n2");
 
@@ -186,10 +186,10 @@ public sealed class FenceTests
     }
 
     [Fact]
-    public async Task History_tells_who_switched_off_whom_why_and_how_it_ended()
+    public async Task Fencing_history_shows_executor_target_reason_and_outcome()
     {
-        var daemon = Daemon();
-        daemon.Shots.AddRange(
+        var daemon = CreateDaemon();
+        daemon.FencingHistory.AddRange(
         [
             new SwitchedOff { UnixMs = 1_767_355_200_000, Machine = "n3", By = "n1", Why = "it was missing, and db could start elsewhere only when it was off" },
             new SwitchedOff { UnixMs = 1_767_268_800_000, Machine = "n2", Outcome = "it is off." },
@@ -197,7 +197,7 @@ public sealed class FenceTests
 
         var run = await Run(daemon, "fence", "history");
         var json = await Run(daemon, "fence", "history", "--json");
-        var none = await Run(Daemon(), "fence", "history");
+        var none = await Run(CreateDaemon(), "fence", "history");
 
         Assert.Equal(
             """
@@ -210,7 +210,7 @@ public sealed class FenceTests
     }
 
     [Fact]
-    public async Task An_older_daemon_is_named_with_what_to_upgrade()
+    public async Task Daemon_without_fencing_support_fails_with_MB1323()
     {
         var run = await Run(new FakeDaemon { Status = Clusters.Healthy() }, "fence", "list");
 
@@ -219,10 +219,10 @@ public sealed class FenceTests
     }
 
     [Fact]
-    public async Task What_the_cluster_refuses_is_told_in_its_words()
+    public async Task Rejected_power_request_prints_the_daemons_reason()
     {
-        var daemon = Daemon();
-        daemon.OnSwitch = static (_, _) => throw FakeDaemon.Error(StatusCode.FailedPrecondition, "no power device of n2 is configured");
+        var daemon = CreateDaemon();
+        daemon.OnPowerRequest = static (_, _) => throw FakeDaemon.Error(StatusCode.FailedPrecondition, "no power device of n2 is configured");
 
         var run = await Run(daemon, "fence", "on", "n2");
 

@@ -8,20 +8,20 @@ namespace Membership.Cli.Tests;
 /// <summary>Tests <c>mbr group</c>: listing groups, the exact format of event lines, and sending with delivery receipts.</summary>
 public sealed class GroupTests
 {
-    private const string Hello16 = "2cf24dba5fb0a30e"; // sha256("hello"), first 16 digits
+    private const string HelloHashPrefix = "2cf24dba5fb0a30e"; // sha256("hello"), first 16 digits
 
     private static GroupMember Member(uint node, uint pid, uint session = 1) => new() { Node = node, Pid = pid, Session = session };
 
     private static Group Group(string name, params GroupMember[] members) => new() { Name = name, MemberCount = (uint)members.Length, Members = { members } };
 
-    private static FakeDaemon Daemon(params Group[] groups)
+    private static FakeDaemon CreateDaemon(params Group[] groups)
     {
         var daemon = new FakeDaemon { Status = Clusters.Healthy(), StreamsEnd = true };
         daemon.GroupList.AddRange(groups);
         return daemon;
     }
 
-    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) => MbrRun.Of(FakeConnector.To(daemon), arguments);
+    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) => MbrRun.WithDaemons(FakeConnector.To(daemon), arguments);
 
     private static GroupEvent Membership(GroupReason reason, GroupMember[] members, GroupMember[]? joined = null, GroupMember[]? left = null) => new()
     {
@@ -46,16 +46,16 @@ public sealed class GroupTests
         },
     };
 
-    private static WatchGroupResponse Hashed(params GroupEvent[] events) => new()
+    private static WatchGroupResponse WithHashes(params GroupEvent[] events) => new()
     {
         Events = { events },
-        Sha256 = { events.Where(static each => each.Message is not null).Select(static _ => ByteString.CopyFrom(Convert.FromHexString(Hello16))) },
+        Sha256 = { events.Where(static each => each.Message is not null).Select(static _ => ByteString.CopyFrom(Convert.FromHexString(HelloHashPrefix))) },
     };
 
     [Fact]
     public async Task List_pages_through_all_groups()
     {
-        var daemon = Daemon(Group("a", Member(1, 9)), Group("b", Member(1, 9), Member(2, 11)), Group("c", Member(9, 0, 4)));
+        var daemon = CreateDaemon(Group("a", Member(1, 9)), Group("b", Member(1, 9), Member(2, 11)), Group("c", Member(9, 0, 4)));
 
         var run = await Run(daemon, "group", "list", "--members");
         var json = await Run(daemon, "group", "list", "--json");
@@ -71,9 +71,9 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public async Task Members_of_a_group_are_listed_and_an_empty_group_is_exit_4()
+    public async Task Members_lists_a_group_and_exits_4_for_an_empty_group()
     {
-        var daemon = Daemon(Group("chat", Member(1, 9), Member(2, 0, 7)));
+        var daemon = CreateDaemon(Group("chat", Member(1, 9), Member(2, 0, 7)));
 
         var run = await Run(daemon, "group", "members", "chat");
         var json = await Run(daemon, "group", "members", "chat", "--json");
@@ -92,9 +92,9 @@ public sealed class GroupTests
     [Fact]
     public async Task Watch_writes_the_documented_lines()
     {
-        var daemon = Daemon();
-        daemon.GroupEvents.Add(Hashed(Membership(GroupReason.Unspecified, [Member(1, 9)])));
-        daemon.GroupEvents.Add(Hashed(
+        var daemon = CreateDaemon();
+        daemon.GroupEvents.Add(WithHashes(Membership(GroupReason.Unspecified, [Member(1, 9)])));
+        daemon.GroupEvents.Add(WithHashes(
             Membership(GroupReason.NodeUp, [Member(1, 9), Member(2, 11)], joined: [Member(2, 11)]), Message(7, Member(2, 11), ringId: "1.2a.9f3c51d0"), Message(8, Member(1, 9)),
             Membership(GroupReason.ProcessDown, [Member(1, 9)], left: [Member(2, 11)])));
 
@@ -103,8 +103,8 @@ public sealed class GroupTests
         Assert.Equal($$"""
             {"event":"membership","group":"chat","view":42,"members":[{"node":1,"pid":9,"session":1}],"joined":[],"left":[],"reason":"current","t_ns":1}
             {"event":"membership","group":"chat","view":42,"members":[{"node":1,"pid":9,"session":1},{"node":2,"pid":11,"session":1}],"joined":[{"node":2,"pid":11,"session":1}],"left":[],"reason":"node-up","t_ns":1}
-            {"event":"message","group":"chat","view":42,"seq":7,"sender":{"node":2,"pid":11,"session":1},"counter":3,"level":"agreed","size":5,"sha256":"{{Hello16}}","t_ns":2,"ring_id":"1.2a.9f3c51d0","index":1}
-            {"event":"message","group":"chat","view":42,"seq":8,"sender":{"node":1,"pid":9,"session":1},"counter":3,"level":"safe","size":5,"sha256":"{{Hello16}}","t_ns":2,"ring_id":"1.2a.9f3c51d0","index":1}
+            {"event":"message","group":"chat","view":42,"seq":7,"sender":{"node":2,"pid":11,"session":1},"counter":3,"level":"agreed","size":5,"sha256":"{{HelloHashPrefix}}","t_ns":2,"ring_id":"1.2a.9f3c51d0","index":1}
+            {"event":"message","group":"chat","view":42,"seq":8,"sender":{"node":1,"pid":9,"session":1},"counter":3,"level":"safe","size":5,"sha256":"{{HelloHashPrefix}}","t_ns":2,"ring_id":"1.2a.9f3c51d0","index":1}
             {"event":"membership","group":"chat","view":42,"members":[{"node":1,"pid":9,"session":1}],"joined":[],"left":[{"node":2,"pid":11,"session":1}],"reason":"process-down","t_ns":1}
 
             """, run.Output);
@@ -113,33 +113,33 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public async Task Watch_stops_at_the_count_and_shows_people_names()
+    public async Task Watch_stops_after_count_messages_and_shows_node_names_in_text_output()
     {
-        var daemon = Daemon();
-        daemon.GroupEvents.Add(Hashed(Membership(GroupReason.Join, [Member(1, 9), Member(2, 11)], joined: [Member(2, 11)]), Message(7, Member(2, 11)), Message(8, Member(1, 9))));
+        var daemon = CreateDaemon();
+        daemon.GroupEvents.Add(WithHashes(Membership(GroupReason.Join, [Member(1, 9), Member(2, 11)], joined: [Member(2, 11)]), Message(7, Member(2, 11)), Message(8, Member(1, 9))));
 
         var run = await Run(daemon, "group", "watch", "chat", "--count", "1");
 
         Assert.Equal(0, run.ExitCode);
-        Assert.Equal($"-- 42 join: members n1/9 n2/11, joined n2/11\n7.1  n2/11 #3  agreed  5 B  sha256 {Hello16}\n", run.Output);
+        Assert.Equal($"-- 42 join: members n1/9 n2/11, joined n2/11\n7.1  n2/11 #3  agreed  5 B  sha256 {HelloHashPrefix}\n", run.Output);
     }
 
     [Fact]
-    public async Task Payloads_are_hashed_here_where_they_come_along()
+    public async Task Watch_hashes_the_payload_locally_if_the_daemon_sends_it()
     {
-        var daemon = Daemon();
+        var daemon = CreateDaemon();
         daemon.GroupEvents.Add(new WatchGroupResponse { Events = { Message(7, Member(2, 11), "hello") } });
 
         var run = await Run(daemon, "group", "watch", "chat", "--json", "--count", "1");
 
-        Assert.Equal(Hello16, run.Json.GetProperty("sha256").GetString());
+        Assert.Equal(HelloHashPrefix, run.Json.GetProperty("sha256").GetString());
         Assert.Equal(5, run.Json.GetProperty("size").GetInt32());
     }
 
     [Fact]
-    public async Task What_a_message_says_is_shown_when_it_is_asked_for()
+    public async Task Watch_prints_payloads_with_the_payload_option()
     {
-        var daemon = Daemon();
+        var daemon = CreateDaemon();
         daemon.GroupEvents.Add(new WatchGroupResponse { Events = { Message(7, Member(2, 11), "hello\e[2J") } });
 
         var text = await Run(daemon, "group", "watch", "chat", "--payload", "--count", "1");
@@ -150,9 +150,9 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public async Task A_watch_that_is_cut_off_ends_with_a_cut_line_and_exit_1()
+    public async Task Disconnected_watch_prints_a_cut_event_and_exits_1()
     {
-        var daemon = Daemon();
+        var daemon = CreateDaemon();
         daemon.GroupEvents.Add(new WatchGroupResponse { Events = { new GroupEvent { Cut = new Cut { Resume = 17, Reason = "too slow" } } } });
 
         var run = await Run(daemon, "group", "watch", "chat", "--json");
@@ -163,9 +163,9 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public async Task A_watch_goes_on_behind_a_position_and_its_cut_line_names_what_to_pass()
+    public async Task Watch_resumes_after_a_position_and_prints_resume_arguments_on_disconnect()
     {
-        var daemon = Daemon();
+        var daemon = CreateDaemon();
         daemon.GroupEvents.Add(new WatchGroupResponse { Boot = "9f3c51d000000001" });
         daemon.GroupEvents.Add(new WatchGroupResponse { Events = { new GroupEvent { Cut = new Cut { Resume = 17, Reason = "too slow" } } } });
 
@@ -177,13 +177,13 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public async Task A_watch_whose_notice_of_the_cut_did_not_come_goes_on_behind_its_own_last_event()
+    public async Task Watch_disconnected_without_a_cut_event_reports_its_last_position_for_resuming()
     {
-        var daemon = Daemon();
-        var told = Message(7, Member(2, 11), "hello");
-        told.Position = 23;
-        daemon.GroupEvents.Add(new WatchGroupResponse { Boot = "9f3c51d000000001", Events = { told } });
-        daemon.WatchEnds = RichError.Of(StatusCode.ResourceExhausted, "WATCH_CUT", "the client did not read.").ToException();
+        var daemon = CreateDaemon();
+        var lastEvent = Message(7, Member(2, 11), "hello");
+        lastEvent.Position = 23;
+        daemon.GroupEvents.Add(new WatchGroupResponse { Boot = "9f3c51d000000001", Events = { lastEvent } });
+        daemon.GroupWatchError = RichError.Of(StatusCode.ResourceExhausted, "WATCH_CUT", "the client did not read.").ToException();
 
         var run = await Run(daemon, "group", "watch", "chat", "--json");
 
@@ -193,9 +193,9 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public async Task A_daemon_that_cannot_go_on_behind_a_position_is_refused()
+    public async Task Resuming_a_watch_fails_with_MB1303_against_an_older_daemon()
     {
-        var daemon = Daemon();
+        var daemon = CreateDaemon();
         daemon.GroupEvents.Add(new WatchGroupResponse { Events = { Message(7, Member(2, 11), "hello") } });
 
         var run = await Run(daemon, "group", "watch", "chat", "--json", "--after", "12");
@@ -205,9 +205,9 @@ public sealed class GroupTests
     }
 
     /// <summary>Creates a daemon that accepts a group session and returns a receipt for each message.</summary>
-    private static FakeDaemon Ordering(Func<ulong, Receipt>? receipt = null)
+    private static FakeDaemon CreateOrderingDaemon(Func<ulong, Receipt>? receipt = null)
     {
-        var daemon = Daemon();
+        var daemon = CreateDaemon();
         ulong counter = 0;
         receipt ??= static number => new Receipt { Counter = number, RingId = "1.2a.9f3c51d0", Seq = number + 6, Index = 2, TNs = 30 };
         daemon.OnGroupRequest = (_, request) => request.RequestCase switch
@@ -233,12 +233,12 @@ public sealed class GroupTests
     [Fact]
     public async Task Send_joins_sends_leaves_and_writes_a_line_for_each_receipt()
     {
-        var daemon = Ordering();
+        var daemon = CreateOrderingDaemon();
 
-        var run = await MbrRun.With(new MbrSetup(FakeConnector.To(daemon)) { Input = "hello"u8.ToArray() }, "group", "send", "chat", "--level", "safe", "--json");
+        var run = await MbrRun.WithSetup(new MbrSetup(FakeConnector.To(daemon)) { Input = "hello"u8.ToArray() }, "group", "send", "chat", "--level", "safe", "--json");
 
         Assert.Equal("", run.Error);
-        Assert.Equal($$"""{"event":"sent","counter":1,"ring_id":"1.2a.9f3c51d0","seq":7,"index":2,"size":5,"sha256":"{{Hello16}}","t_ns":30}""" + "\n", run.Output);
+        Assert.Equal($$"""{"event":"sent","counter":1,"ring_id":"1.2a.9f3c51d0","seq":7,"index":2,"size":5,"sha256":"{{HelloHashPrefix}}","t_ns":30}""" + "\n", run.Output);
         var requests = daemon.Requests.Cast<GroupRequest>().ToList();
         Assert.Equal(
             [GroupRequest.RequestOneofCase.Open, GroupRequest.RequestOneofCase.Join, GroupRequest.RequestOneofCase.Send, GroupRequest.RequestOneofCase.Leave],
@@ -248,9 +248,9 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public async Task Send_makes_the_payloads_that_ring_send_makes()
+    public async Task Group_send_generates_the_same_payloads_as_ring_send()
     {
-        var (group, ring) = (Ordering(), new FakeDaemon());
+        var (group, ring) = (CreateOrderingDaemon(), new FakeDaemon());
         string[] options = ["--count", "300", "--size", "40", "--seed", "7", "--json"];
 
         var sent = await Run(group, ["group", "send", "chat", .. options]);
@@ -263,9 +263,9 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public async Task A_message_that_is_not_delivered_is_a_failed_line_and_exit_1()
+    public async Task Undelivered_message_prints_a_failed_event_and_exits_1()
     {
-        var daemon = Ordering(static number => number == 2 ? new Receipt { Counter = 2, Failure = "left the ring" } : new Receipt { Counter = number });
+        var daemon = CreateOrderingDaemon(static number => number == 2 ? new Receipt { Counter = 2, Failure = "left the ring" } : new Receipt { Counter = number });
 
         var run = await Run(daemon, "group", "send", "chat", "--count", "3", "--json");
 
@@ -276,46 +276,46 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public async Task A_refused_join_is_exit_75_and_a_cut_session_exit_1()
+    public async Task Rejected_join_exits_75_and_disconnected_session_exits_1()
     {
-        var refusing = Daemon();
-        var open = Ordering().OnGroupRequest;
-        refusing.OnGroupRequest = (program, request) => request.Join is null ? open(program, request)
+        var refusing = CreateDaemon();
+        var open = CreateOrderingDaemon().OnGroupRequest;
+        refusing.OnGroupRequest = (clientName, request) => request.Join is null ? open(clientName, request)
             : new GroupResponse { Events = { new GroupEvent { Refused = new GroupRefused { Handle = 1, Reason = "GROUPS_LIMIT", Message = "too many groups." } } } };
-        var cutting = Ordering();
-        var order = cutting.OnGroupRequest;
-        cutting.OnGroupRequest = (program, request) => request.Send is null ? order(program, request) : new GroupResponse { Events = { new GroupEvent { Cut = new Cut { Reason = "did not read" } } } };
+        var disconnecting = CreateOrderingDaemon();
+        var order = disconnecting.OnGroupRequest;
+        disconnecting.OnGroupRequest = (clientName, request) => request.Send is null ? order(clientName, request) : new GroupResponse { Events = { new GroupEvent { Cut = new Cut { Reason = "did not read" } } } };
 
         var refused = await Run(refusing, "group", "send", "chat", "--count", "1");
-        var cut = await Run(cutting, "group", "send", "chat", "--count", "1");
+        var disconnected = await Run(disconnecting, "group", "send", "chat", "--count", "1");
 
         Assert.Equal(75, refused.ExitCode);
         Assert.Contains("MB1506 cannot join the group chat: too many groups (GROUPS_LIMIT)", refused.Error, StringComparison.Ordinal);
-        Assert.Equal(1, cut.ExitCode);
-        Assert.Contains("MB1505", cut.Error, StringComparison.Ordinal);
+        Assert.Equal(1, disconnected.ExitCode);
+        Assert.Contains("MB1505", disconnected.Error, StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData("")]
     [InlineData("a\nb")]
     [InlineData("a\e[2J")]
-    public async Task A_name_no_group_can_have_is_a_usage_error_and_cannot_drive_the_terminal(string name)
+    public async Task Invalid_group_name_is_a_usage_error_and_control_characters_are_escaped(string name)
     {
         foreach (var verb in (string[])["members", "watch", "send"])
         {
-            var run = await Run(Daemon(), "group", verb, name);
+            var run = await Run(CreateDaemon(), "group", verb, name);
 
             Assert.Equal(64, run.ExitCode);
             Assert.Contains("MB1014", run.Error, StringComparison.Ordinal);
             Assert.DoesNotContain(run.Error, static character => char.IsControl(character) && character != '\n');
         }
-        Assert.Equal(64, (await Run(Daemon(), "group", "members", new string('ä', 128))).ExitCode);
+        Assert.Equal(64, (await Run(CreateDaemon(), "group", "members", new string('ä', 128))).ExitCode);
     }
 
     [Fact]
-    public async Task A_hostile_name_from_the_daemon_is_escaped()
+    public async Task Control_characters_in_names_from_the_daemon_are_escaped()
     {
-        var daemon = Daemon(Group("x\e[2J\u202e", Member(1, 9)));
+        var daemon = CreateDaemon(Group("x\e[2J\u202e", Member(1, 9)));
         daemon.Status!.Nodes[0].Name = "n\e[2J";
 
         var run = await Run(daemon, "group", "list", "--members");

@@ -10,7 +10,7 @@ namespace Membership.Cli.Tests;
 public sealed class HeartbeatCommandTests
 {
     /// <summary>Creates n1's daemon in a two-node cluster. The group of web-ip and web prefers n1, mail prefers n2, and batch has no preference. All resources run on <paramref name="owner"/>.</summary>
-    private static FakeDaemon Daemon(uint owner, uint movedTo = 0, bool failsBack = false)
+    private static FakeDaemon CreateDaemon(uint owner, uint movedTo = 0, bool failsBack = false)
     {
         var status = Clusters.OneWay();
         status.Nodes.RemoveAt(2);
@@ -43,11 +43,11 @@ public sealed class HeartbeatCommandTests
 
     private static Task<MbrRun> Run(IDaemonConnector daemons, string commandLine)
     {
-        var words = commandLine.Split(' ');
-        return MbrRun.With(new MbrSetup(daemons) { StartedAs = $"/usr/sbin/{words[0]}" }, words[1..]);
+        var arguments = commandLine.Split(' ');
+        return MbrRun.WithSetup(new MbrSetup(daemons) { ProgramName = $"/usr/sbin/{arguments[0]}" }, arguments[1..]);
     }
 
-    private static string Moves(FakeDaemon daemon) => string.Join(' ', daemon.Requests.Cast<ActOnResourceRequest>().Select(static move => $"{move.Name}:{move.Node}"));
+    private static string FormatMoves(FakeDaemon daemon) => string.Join(' ', daemon.Requests.Cast<ActOnResourceRequest>().Select(static move => $"{move.Name}:{move.Node}"));
 
     [Theory]
     [InlineData("hb_standby", "all", "web-ip:2 mail:0 mail:2 batch:2")]
@@ -55,14 +55,14 @@ public sealed class HeartbeatCommandTests
     [InlineData("hb_standby local", "local", "web-ip:2")]
     [InlineData("hb_standby foreign", "foreign", "mail:0 mail:2 batch:2")]
     [InlineData("hb_standby failback", "foreign", "mail:0 mail:2 batch:2")]
-    public async Task Standby_gives_away_the_groups_of_its_kind(string commandLine, string said, string moves)
+    public async Task Hb_standby_moves_the_selected_resource_groups_away(string commandLine, string reportedKind, string moves)
     {
-        var daemon = Daemon(owner: 1);
+        var daemon = CreateDaemon(owner: 1);
 
         var run = await Run(daemon, commandLine);
 
-        Assert.Equal(new MbrRun(0, "", $"Going standby [{said}].\n"), run);
-        Assert.Equal(moves, Moves(daemon));
+        Assert.Equal(new MbrRun(0, "", $"Going standby [{reportedKind}].\n"), run);
+        Assert.Equal(moves, FormatMoves(daemon));
     }
 
     [Theory]
@@ -70,43 +70,43 @@ public sealed class HeartbeatCommandTests
     [InlineData("hb_takeover local", "web-ip:0 web-ip:1")]
     [InlineData("hb_takeover foreign", "mail:1 batch:1")]
     [InlineData("hb_takeover failback", "web-ip:0 web-ip:1 mail:1 batch:1")]
-    public async Task Takeover_fetches_the_groups_of_its_kind(string commandLine, string moves)
+    public async Task Hb_takeover_moves_the_selected_resource_groups_to_this_node(string commandLine, string moves)
     {
-        var daemon = Daemon(owner: 2);
+        var daemon = CreateDaemon(owner: 2);
 
         var run = await Run(daemon, commandLine);
 
         Assert.Equal(new MbrRun(0, "", ""), run);
-        Assert.Equal(moves, Moves(daemon));
+        Assert.Equal(moves, FormatMoves(daemon));
     }
 
     [Fact]
-    public async Task What_comes_home_by_itself_once_the_earlier_move_is_forgotten_gets_no_new_one()
+    public async Task Hb_takeover_only_clears_the_earlier_move_if_the_group_then_fails_back()
     {
-        var daemon = Daemon(owner: 2, movedTo: 2, failsBack: true);
+        var daemon = CreateDaemon(owner: 2, movedTo: 2, failsBack: true);
 
         await Run(daemon, "hb_takeover local");
 
-        Assert.Equal("web-ip:0", Moves(daemon));
+        Assert.Equal("web-ip:0", FormatMoves(daemon));
     }
 
     [Fact]
-    public async Task Takeover_forgets_the_move_of_what_is_at_home_already_and_leaves_the_rest_alone()
+    public async Task Hb_takeover_only_clears_moves_of_groups_already_on_their_preferred_node()
     {
-        var moved = Daemon(owner: 1, movedTo: 1);
-        var unmoved = Daemon(owner: 1);
+        var moved = CreateDaemon(owner: 1, movedTo: 1);
+        var unmoved = CreateDaemon(owner: 1);
 
         await Run(moved, "hb_takeover");
         await Run(unmoved, "hb_takeover");
 
-        Assert.Equal("web-ip:0", Moves(moved));
+        Assert.Equal("web-ip:0", FormatMoves(moved));
         Assert.Empty(unmoved.Requests);
     }
 
     [Fact]
-    public async Task What_has_to_stay_is_named_with_the_reason()
+    public async Task Hb_standby_reports_each_group_that_cannot_move_with_the_reason()
     {
-        var daemon = Daemon(owner: 1);
+        var daemon = CreateDaemon(owner: 1);
         daemon.Resources!.Resources[2].Held = true;
         (daemon.Explanation.Nodes[1].Possible, daemon.Explanation.Nodes[1].Reason) = (false, "n2 is in standby");
 
@@ -118,20 +118,20 @@ public sealed class HeartbeatCommandTests
     }
 
     [Fact]
-    public async Task Groups_without_a_preference_go_where_the_fewest_are()
+    public async Task Group_without_a_preference_moves_to_the_node_with_the_fewest_groups()
     {
-        var daemon = Daemon(owner: 1);
+        var daemon = CreateDaemon(owner: 1);
         daemon.Explanation.Nodes.Add(new NodeChoice { Node = 3, Possible = true });
 
         await Run(daemon, "hb_standby");
 
-        Assert.Equal("web-ip:2 mail:0 mail:2 batch:3", Moves(daemon));
+        Assert.Equal("web-ip:2 mail:0 mail:2 batch:3", FormatMoves(daemon));
     }
 
     [Fact]
-    public async Task Without_quorum_or_a_daemon_nothing_is_said_to_go_standby()
+    public async Task Hb_standby_and_hb_takeover_fail_without_quorum_or_a_daemon()
     {
-        var daemon = Daemon(owner: 1);
+        var daemon = CreateDaemon(owner: 1);
         daemon.Resources!.Quorate = false;
 
         var minority = await Run(daemon, "hb_standby");
@@ -147,7 +147,7 @@ public sealed class HeartbeatCommandTests
     [InlineData("hb_standby everything", "hb_standby: wrong resources(everything).\n")]
     [InlineData("hb_standby all local", "hb_standby: too many arguments\n")]
     [InlineData("hb_takeover --help", "")]
-    public async Task A_wrong_word_moves_nothing_and_shows_the_usage(string commandLine, string problem)
+    public async Task Invalid_argument_prints_the_usage_and_moves_nothing(string commandLine, string problem)
     {
         var run = await Run(new FakeConnector(), commandLine);
 
@@ -175,8 +175,8 @@ public sealed class HeartbeatCommandTests
     [InlineData("hbparameter -p cluster", 0, "web\n")]
     [InlineData("hbparameter -mphbversion", 0, "Heartbeat parameter hbversion's value: 0.1.0\n")]
     [InlineData("hbstatus -v", 0, "version:\t0.1.0\nmanaged by:\tmembership\n\nn1\tactive\t(nodetype: normal)\n\tA\tdead\n\tB\tup\n\nn2\tactive\t(nodetype: normal)\n\tA\tdead\n\tB\tup\n")]
-    public async Task Status_answers_in_heartbeats_words(string question, int exitCode, string answer) =>
-        Assert.Equal(new MbrRun(exitCode, answer, ""), await Run(Daemon(owner: 1), $"cl_status {question}"));
+    public async Task Cl_status_output_matches_heartbeat(string subcommand, int exitCode, string expectedOutput) =>
+        Assert.Equal(new MbrRun(exitCode, expectedOutput, ""), await Run(CreateDaemon(owner: 1), $"cl_status {subcommand}"));
 
     [Theory]
     [InlineData("nodestatus", 11, "Not enough parameters")]
@@ -187,9 +187,9 @@ public sealed class HeartbeatCommandTests
     [InlineData("hbparameter -p deadtime", 1, "Cannot get parameter deadtime's value")]
     [InlineData("listnodes -x", 11, "invalid option -- 'x'")]
     [InlineData("nodes", 11, "nodes: invalid sub-command.")]
-    public async Task Status_says_what_is_wrong_on_standard_error(string question, int exitCode, string problem)
+    public async Task Cl_status_prints_errors_on_standard_error(string subcommand, int exitCode, string problem)
     {
-        var run = await Run(Daemon(owner: 1), $"cl_status {question}");
+        var run = await Run(CreateDaemon(owner: 1), $"cl_status {subcommand}");
 
         Assert.Equal((exitCode, ""), (run.ExitCode, run.Output));
         Assert.Contains(problem, run.Error, StringComparison.Ordinal);
@@ -198,27 +198,27 @@ public sealed class HeartbeatCommandTests
     [Theory]
     [InlineData(NodeState.HeldOut, "init\n")]
     [InlineData(NodeState.Unreachable, "dead\n")]
-    public async Task A_node_outside_the_cluster_is_not_active(NodeState state, string word)
+    public async Task Nodestatus_reports_a_non_member_as_init_or_dead(NodeState state, string expectedState)
     {
-        var daemon = Daemon(owner: 1);
+        var daemon = CreateDaemon(owner: 1);
         daemon.Status!.Nodes[1].State = state;
 
-        Assert.Equal(new MbrRun(1, word, ""), await Run(daemon, "cl_status nodestatus n2"));
+        Assert.Equal(new MbrRun(1, expectedState, ""), await Run(daemon, "cl_status nodestatus n2"));
     }
 
     [Fact]
-    public async Task A_node_holds_local_or_foreign_groups_all_or_none()
+    public async Task Rscstatus_reports_none_local_foreign_all_or_transition()
     {
-        Assert.Equal("none\n", await Held(1, 2, 2, 2));
-        Assert.Equal("local\n", await Held(1, 1, 2, 2));
-        Assert.Equal("foreign\n", await Held(1, 2, 1, 2));
-        Assert.Equal("all\n", await Held(1, 1, 1, 2));   // The node holds both local and foreign groups.
-        Assert.Equal("all\n", await Held(1, 1, 0, 0));   // The node holds every group that is running.
-        Assert.Equal("transition\n", await Held(2, 1, 1, 1));
+        Assert.Equal("none\n", await RunRscStatus(1, 2, 2, 2));
+        Assert.Equal("local\n", await RunRscStatus(1, 1, 2, 2));
+        Assert.Equal("foreign\n", await RunRscStatus(1, 2, 1, 2));
+        Assert.Equal("all\n", await RunRscStatus(1, 1, 1, 2));   // The node holds both local and foreign groups.
+        Assert.Equal("all\n", await RunRscStatus(1, 1, 0, 0));   // The node holds every group that is running.
+        Assert.Equal("transition\n", await RunRscStatus(2, 1, 1, 1));
 
-        static async Task<string> Held(uint wanted, uint web, uint mail, uint batch)
+        static async Task<string> RunRscStatus(uint wanted, uint web, uint mail, uint batch)
         {
-            var daemon = Daemon(owner: 1);
+            var daemon = CreateDaemon(owner: 1);
             uint[] owners = [web, web, mail, batch];
             foreach (var (resource, owner) in daemon.Resources!.Resources.Zip(owners))
                 (resource.Owner, resource.Wanted, resource.State) = (owner, owner, owner == 0 ? ResourceState.Stopped : ResourceState.Running);
@@ -228,9 +228,9 @@ public sealed class HeartbeatCommandTests
     }
 
     [Fact]
-    public async Task Without_quorum_or_resources_a_node_does_not_say_that_it_holds_any()
+    public async Task Rscstatus_reports_transition_without_quorum_and_none_without_resource_support()
     {
-        var minority = Daemon(owner: 1);
+        var minority = CreateDaemon(owner: 1);
         minority.Resources!.Quorate = false;
         var older = new FakeDaemon { Status = Clusters.Healthy() };
 
@@ -239,9 +239,9 @@ public sealed class HeartbeatCommandTests
     }
 
     [Fact]
-    public async Task Status_tells_a_daemon_that_is_not_there_from_one_that_refuses()
+    public async Task Cl_status_distinguishes_a_stopped_daemon_from_permission_denied()
     {
-        var refusing = Daemon(owner: 1);
+        var refusing = CreateDaemon(owner: 1);
         refusing.Failure = FakeDaemon.Error(StatusCode.PermissionDenied, "uid 33 has no role");
 
         var stopped = await Run(new FakeConnector(), "cl_status hbstatus");
@@ -255,16 +255,16 @@ public sealed class HeartbeatCommandTests
     }
 
     [Fact]
-    public async Task Status_without_a_question_shows_its_questions()
+    public async Task Cl_status_without_arguments_prints_the_usage()
     {
-        var run = await MbrRun.With(new MbrSetup(new FakeConnector()) { StartedAs = "cl_status" });
+        var run = await MbrRun.WithSetup(new MbrSetup(new FakeConnector()) { ProgramName = "cl_status" });
 
         Assert.Equal(0, run.ExitCode);
         Assert.StartsWith("Usage: cl_status <sub-command>", run.Output, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_link_makes_the_program_the_command_of_its_name()
+    public async Task Mbr_acts_as_cl_status_when_started_through_a_symlink_of_that_name()
     {
         using var scratch = new Scratch();
         File.CreateSymbolicLink(scratch["cl_status"], Path.Combine(AppContext.BaseDirectory, "mbr"));

@@ -27,7 +27,7 @@ public sealed class HeartbeatImportTests : IDisposable
 
     public void Dispose() => _scratch.Dispose();
 
-    private void Write(string configuration = Tutorial, string? resources = "clustnode1 10.0.0.100 httpd\n", string? keys = "auth 1\n1 sha1 geheim\n", UnixFileMode mode = NewFile.SecretMode, string folder = "ha.d")
+    private void WriteHeartbeatFiles(string configuration = Tutorial, string? resources = "clustnode1 10.0.0.100 httpd\n", string? keys = "auth 1\n1 sha1 geheim\n", UnixFileMode mode = NewFile.SecretMode, string folder = "ha.d")
     {
         Directory.CreateDirectory(_scratch[folder]);
         File.WriteAllText(_scratch[$"{folder}/ha.cf"], configuration);
@@ -37,19 +37,19 @@ public sealed class HeartbeatImportTests : IDisposable
         File.SetUnixFileMode(_scratch[$"{folder}/authkeys"], mode);
     }
 
-    private Task<MbrRun> Import(params string[] more) => Import(LocalHost.Unknown, more);
+    private Task<MbrRun> Import(params string[] extra) => Import(LocalHost.Unknown, extra);
 
-    private Task<MbrRun> Import(LocalHost machine, params string[] more) => MbrRun.With(
-        new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.Daemon }, Time = TimeProvider.System, Machine = machine },
-        ["config", "import", _scratch["ha.d"], .. more]);
+    private Task<MbrRun> Import(LocalHost host, params string[] extra) => MbrRun.WithSetup(
+        new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.Daemon }, Time = TimeProvider.System, Host = host },
+        ["config", "import", _scratch["ha.d"], .. extra]);
 
     [Fact]
-    public async Task Three_files_of_a_tutorial_become_a_pair_that_the_daemon_accepts()
+    public async Task Tutorial_files_are_imported_as_a_valid_two_node_configuration()
     {
-        Write();
+        WriteHeartbeatFiles();
 
         var run = await Import([.. Addresses, "--out", _scratch.Folder]);
-        var check = await MbrRun.With(new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.Daemon }, Time = TimeProvider.System }, "config", "check", _scratch["membership.yaml"]);
+        var check = await MbrRun.WithSetup(new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.Daemon }, Time = TimeProvider.System }, "config", "check", _scratch["membership.yaml"]);
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.True(check.ExitCode == 0, check.Output + check.Error);
@@ -82,10 +82,10 @@ public sealed class HeartbeatImportTests : IDisposable
     [InlineData("\r\n", "utf-8")]
     [InlineData("\r", "utf-8")]
     [InlineData("\r\n", "utf-16")]
-    public async Task Files_saved_on_another_system_say_the_same(string end, string encoding)
+    public async Task Other_line_endings_and_utf16_are_accepted(string lineEnding, string encoding)
     {
-        Write();
-        await File.WriteAllTextAsync(_scratch["ha.d/ha.cf"], Tutorial.Replace("\n", end, StringComparison.Ordinal), System.Text.Encoding.GetEncoding(encoding));
+        WriteHeartbeatFiles();
+        await File.WriteAllTextAsync(_scratch["ha.d/ha.cf"], Tutorial.Replace("\n", lineEnding, StringComparison.Ordinal), System.Text.Encoding.GetEncoding(encoding));
 
         Assert.Contains("timing: { token: 10000ms }", (await Import(Addresses)).Output, StringComparison.Ordinal);
     }
@@ -113,9 +113,9 @@ public sealed class HeartbeatImportTests : IDisposable
     [InlineData("node1 IPaddr2::10.0.0.100/24/eth0/10.0.0.127", "its broadcast address 10.0.0.127 is not imported")]
     [InlineData("node1 /etc/ha.d/resource.d/Filesystem::/dev/sdb1::/data", "both nodes would write to their disks")]
     [InlineData("", "# haresources: the file defines no resources")]
-    public async Task Each_form_of_a_resource_is_taken_over(string resources, string expected)
+    public async Task Each_haresources_syntax_is_imported(string resources, string expected)
     {
-        Write("bcast eth0\nnode node1 node2\n", resources);
+        WriteHeartbeatFiles("bcast eth0\nnode node1 node2\n", resources);
 
         var run = await Import(new LocalHost("elsewhere", [], static file => file == "/lib/systemd/system/nginx.service"), "--nodes", "node1=10.0.0.1,node2=10.0.0.2");
 
@@ -138,9 +138,9 @@ public sealed class HeartbeatImportTests : IDisposable
     [InlineData("stonith_host * external/rackpdu node1,node2 10.0.9.1 geheim", "ip: \"10.0.9.1\", plug: \"node2\", secret_files")]
     [InlineData("cluster web", "cluster: \"web\"")]
     [InlineData("crm yes", "nodes:")]
-    public async Task Each_directive_says_the_same_in_our_words(string directive, string expected)
+    public async Task Each_ha_cf_directive_is_translated_to_its_equivalent_setting(string directive, string expected)
     {
-        Write($"bcast eth0\nnode node1 node2\n{directive}\n", "node1 Filesystem::/dev/sdb1::/data::ext4");
+        WriteHeartbeatFiles($"bcast eth0\nnode node1 node2\n{directive}\n", "node1 Filesystem::/dev/sdb1::/data::ext4");
 
         var run = await Import("--nodes", "node1=10.0.0.1,node2=10.0.0.2");
 
@@ -168,9 +168,9 @@ public sealed class HeartbeatImportTests : IDisposable
     [InlineData("deadtime 10\ndeadtime 20", "deadtime 10: not imported; line 4 overrides it")]
     [InlineData("stonith_host *", "error: stonith_host: the plug-in or its parameters are missing")]
     [InlineData("respawn hacluster /usr/lib/heartbeat/ipfail", "respawn hacluster /usr/lib/heartbeat/ipfail: had no effect without ping or ping_group")]
-    public async Task A_directive_without_a_counterpart_is_told(string directive, string expected)
+    public async Task Directive_without_an_equivalent_is_reported_without_leaking_secrets(string directive, string expected)
     {
-        Write($"bcast eth0\nnode node1 node2\n{directive}\n", "node1 Filesystem::/dev/sdb1::/data::ext4");
+        WriteHeartbeatFiles($"bcast eth0\nnode node1 node2\n{directive}\n", "node1 Filesystem::/dev/sdb1::/data::ext4");
 
         var run = await Import("--nodes", "node1=10.0.0.1,node2=10.0.0.2");
 
@@ -179,12 +179,12 @@ public sealed class HeartbeatImportTests : IDisposable
     }
 
     [Fact]
-    public async Task The_password_of_a_power_device_goes_into_a_file_of_its_own()
+    public async Task Fence_device_password_is_written_to_a_separate_secret_file()
     {
-        Write("bcast eth0\nnode node1 node2\nstonith external/ipmi /etc/ha.d/ipmi\n", "node1 Filesystem::/dev/sdb1::/data::ext4");
-        var machine = new LocalHost("elsewhere", [], static _ => false) { ReadText = static file => file == "/etc/ha.d/ipmi" ? "# boards\nnode1 10.0.9.1 admin sehr geheim\nnode2 10.0.9.2 admin geheim lan\n" : null };
+        WriteHeartbeatFiles("bcast eth0\nnode node1 node2\nstonith external/ipmi /etc/ha.d/ipmi\n", "node1 Filesystem::/dev/sdb1::/data::ext4");
+        var host = new LocalHost("elsewhere", [], static _ => false) { ReadText = static file => file == "/etc/ha.d/ipmi" ? "# boards\nnode1 10.0.9.1 admin sehr geheim\nnode2 10.0.9.2 admin geheim lan\n" : null };
 
-        var run = await Import(machine, "--nodes", "node1=10.0.0.1,node2=10.0.0.2", "--out", _scratch.Folder);
+        var run = await Import(host, "--nodes", "node1=10.0.0.1,node2=10.0.0.2", "--out", _scratch.Folder);
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.Equal("geheim\n", await File.ReadAllTextAsync(_scratch["fence-2.secret"]));
@@ -218,9 +218,9 @@ public sealed class HeartbeatImportTests : IDisposable
     [InlineData("haresources", "node3 10.0.0.100", "node3 is not a node in ha.cf")]
     [InlineData("haresources", "node1 10.0.0.1", "10.0.0.1 is the address of node1 itself")]
     [InlineData("haresources", "node1 10.0.0.100\nnode2 10.0.0.100", ":2: error: 10.0.0.100 is already used in line 1")]
-    public async Task What_heartbeat_refuses_is_refused_with_line_and_remedy(string file, string text, string problem)
+    public async Task Input_that_heartbeat_rejects_is_rejected_with_line_and_fix(string file, string text, string problem)
     {
-        Write("bcast eth0\nnode node1 node2\n", "node1 10.0.0.100\n");
+        WriteHeartbeatFiles("bcast eth0\nnode node1 node2\n", "node1 10.0.0.100\n");
         await File.WriteAllTextAsync(_scratch[$"ha.d/{file}"], text);
 
         var run = await Import("--address", "node1=10.0.0.1", "--address", "node2=10.0.0.2");
@@ -235,9 +235,9 @@ public sealed class HeartbeatImportTests : IDisposable
     [InlineData(UnixFileMode.OtherRead, 65)]
     [InlineData(UnixFileMode.GroupRead, 65)]
     [InlineData(UnixFileMode.OtherWrite, 0)]
-    public async Task Keys_that_others_may_read_are_refused(UnixFileMode more, int exitCode)
+    public async Task Authkeys_readable_by_other_users_is_rejected(UnixFileMode extra, int exitCode)
     {
-        Write(mode: NewFile.SecretMode | more);
+        WriteHeartbeatFiles(mode: NewFile.SecretMode | extra);
 
         Assert.Equal(exitCode, (await Import(Addresses)).ExitCode);
     }
@@ -246,9 +246,9 @@ public sealed class HeartbeatImportTests : IDisposable
     [InlineData("authkeys", 65)]
     [InlineData("haresources", 65)]
     [InlineData("ha.cf", 74)]
-    public async Task A_missing_file_is_named(string file, int exitCode)
+    public async Task Missing_input_file_is_reported_by_name(string file, int exitCode)
     {
-        Write();
+        WriteHeartbeatFiles();
         File.Delete(_scratch[$"ha.d/{file}"]);
 
         var run = await Import(Addresses);
@@ -261,19 +261,19 @@ public sealed class HeartbeatImportTests : IDisposable
     [Theory]
     [InlineData("ucast eth0 10.0.0.2\nucast eth1 192.168.1.2")]
     [InlineData("ucast eth0 10.0.0.1\nucast eth0 10.0.0.2\nucast eth1 192.168.1.1\nucast eth1 192.168.1.2")]
-    public async Task On_a_node_ucast_says_all_addresses(string media)
+    public async Task Import_on_a_cluster_node_derives_all_addresses_from_ucast_lines(string media)
     {
-        Write($"{media}\nnode node1 node2\n", "node1 10.0.0.100");
-        var machine = new LocalHost("node1", [new LocalAddress("eth0", IPAddress.Parse("10.0.0.1")), new LocalAddress("eth1", IPAddress.Parse("192.168.1.1"))], static _ => false);
+        WriteHeartbeatFiles($"{media}\nnode node1 node2\n", "node1 10.0.0.100");
+        var host = new LocalHost("node1", [new LocalAddress("eth0", IPAddress.Parse("10.0.0.1")), new LocalAddress("eth1", IPAddress.Parse("192.168.1.1"))], static _ => false);
 
-        var run = await Import(machine);
+        var run = await Import(host);
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.Contains("{ name: \"node1\", id: 1, links: [\"10.0.0.1:5405\", \"192.168.1.1:5405\"] }", run.Output, StringComparison.Ordinal);
         Assert.Contains("{ name: \"node2\", id: 2, links: [\"10.0.0.2:5405\", \"192.168.1.2:5405\"] }", run.Output, StringComparison.Ordinal);
     }
 
-    private static readonly LocalHost TwoCables = new("node1", [new LocalAddress("eth0", IPAddress.Parse("10.0.0.100"), 24), new LocalAddress("eth0", IPAddress.Parse("10.0.0.1"), 24), new LocalAddress("eth1", IPAddress.Parse("192.168.1.1"), 24)], static _ => false);
+    private static readonly LocalHost HostWithTwoInterfaces = new("node1", [new LocalAddress("eth0", IPAddress.Parse("10.0.0.100"), 24), new LocalAddress("eth0", IPAddress.Parse("10.0.0.1"), 24), new LocalAddress("eth1", IPAddress.Parse("192.168.1.1"), 24)], static _ => false);
 
     // The node names resolve to addresses in the network of eth0. The host holds the virtual IP 10.0.0.100 during the import.
     [Theory]
@@ -281,11 +281,11 @@ public sealed class HeartbeatImportTests : IDisposable
     [InlineData("bcast eth1", "192.168.1.2", "links: [\"192.168.1.1:5405\"]", "links: [\"192.168.1.2:5405\"]")]
     [InlineData("bcast eth0 eth1", "192.168.1.2", "links: [\"10.0.0.1:5405\", \"192.168.1.1:5405\"]", "links: [\"10.0.0.2:5405\", \"192.168.1.2:5405\"]")]
     [InlineData("mcast eth1 225.0.0.1 694 1 0\nucast eth0 10.0.0.2", "192.168.1.2", "links: [\"192.168.1.1:5405\", \"10.0.0.1:5405\"]", "links: [\"192.168.1.2:5405\", \"10.0.0.2:5405\"]")]
-    public async Task Each_network_becomes_a_link_of_its_own(string media, string more, string first, string second)
+    public async Task Each_network_becomes_a_separate_link(string media, string extra, string first, string second)
     {
-        Write($"{media}\nnode node1 node2\n", "node1 10.0.0.100");
+        WriteHeartbeatFiles($"{media}\nnode node1 node2\n", "node1 10.0.0.100");
 
-        var run = await Import(TwoCables, ["--address", "node1=10.0.0.1", "--address", "node2=10.0.0.2", .. more.Length == 0 ? Array.Empty<string>() : ["--address", $"node2={more}"]]);
+        var run = await Import(HostWithTwoInterfaces, ["--address", "node1=10.0.0.1", "--address", "node2=10.0.0.2", .. extra.Length == 0 ? Array.Empty<string>() : ["--address", $"node2={extra}"]]);
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.Contains($"name: \"node1\", id: 1, {first}", run.Output, StringComparison.Ordinal);
@@ -295,34 +295,34 @@ public sealed class HeartbeatImportTests : IDisposable
     [Theory]
     [InlineData("bcast eth1", "node2 resolves to 10.0.0.2, which is not its address in the network of eth1; specify that address with --address node2=ADDRESS")]
     [InlineData("bcast eth0\nbcast eth1", "ha.cf:2: error: each network becomes a separate link, but some node addresses on eth1 are unknown; replace ADDRESS in this option and add it: --nodes node1=10.0.0.1+192.168.1.1,node2=10.0.0.2+ADDRESS")]
-    public async Task An_address_that_nobody_here_can_know_is_asked_for(string media, string question)
+    public async Task Unknown_peer_address_fails_the_import_and_shows_the_option_to_add(string media, string expectedError)
     {
-        Write($"{media}\nnode node1 node2\n", "node1 10.0.0.100");
+        WriteHeartbeatFiles($"{media}\nnode node1 node2\n", "node1 10.0.0.100");
 
-        var run = await Import(TwoCables, "--address", "node1=10.0.0.1", "--address", "node2=10.0.0.2", "--out", _scratch.Folder);
+        var run = await Import(HostWithTwoInterfaces, "--address", "node1=10.0.0.1", "--address", "node2=10.0.0.2", "--out", _scratch.Folder);
 
         Assert.Equal(65, run.ExitCode);
-        Assert.Contains(question, run.Error, StringComparison.Ordinal);
+        Assert.Contains(expectedError, run.Error, StringComparison.Ordinal);
         Assert.False(File.Exists(_scratch["membership.yaml"]));
     }
 
     [Theory]
     [InlineData("node1=192.168.1.1,node2=10.0.0.2", 65, "link A spans two networks: this host reaches 192.168.1.1 (node1) through eth1, but 10.0.0.2 (node2) through eth0")]
     [InlineData("node1=10.0.0.1,node2=10.0.0.2", 0, "action needed: --nodes has 1 address for each node, but heartbeat used eth0 and eth1")]
-    public async Task Addresses_that_the_operator_gives_are_looked_at_too(string nodes, int exitCode, string expected)
+    public async Task Addresses_from_the_nodes_option_are_checked_against_the_networks(string nodes, int exitCode, string expected)
     {
-        Write("bcast eth0 eth1\nnode node1 node2\n", "node1 10.0.0.100");
+        WriteHeartbeatFiles("bcast eth0 eth1\nnode node1 node2\n", "node1 10.0.0.100");
 
-        var run = await Import(TwoCables, "--nodes", nodes);
+        var run = await Import(HostWithTwoInterfaces, "--nodes", nodes);
 
         Assert.Equal(exitCode, run.ExitCode);
         Assert.Contains(expected, run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task What_the_operator_has_to_decide_stands_first_then_what_differs()
+    public async Task Notes_list_required_actions_first_and_then_behavior_changes()
     {
-        Write("logfacility local0\nbcast eth0\nnode node1 node2\nstonith_host * meatware node1 node2\nenv LANG=C\n", "node1 10.0.0.100 unknown");
+        WriteHeartbeatFiles("logfacility local0\nbcast eth0\nnode node1 node2\nstonith_host * meatware node1 node2\nenv LANG=C\n", "node1 10.0.0.100 unknown");
 
         var run = await Import("--nodes", "node1=10.0.0.1,node2=10.0.0.2", "--json");
 
@@ -335,10 +335,10 @@ public sealed class HeartbeatImportTests : IDisposable
     }
 
     [Fact]
-    public async Task Where_two_machines_differ_is_told_with_both_lines()
+    public async Task Differences_between_the_two_nodes_files_are_reported_with_their_lines()
     {
-        Write("ucast eth0 10.0.0.2\nnode node1 node2\nauto_failback on\n", "node1 10.0.0.100 httpd");
-        Write("ucast eth0 10.0.0.1\nnode node1 node2\nauto_failback off\n", "node1 10.0.0.100 nginx", folder: "other");
+        WriteHeartbeatFiles("ucast eth0 10.0.0.2\nnode node1 node2\nauto_failback on\n", "node1 10.0.0.100 httpd");
+        WriteHeartbeatFiles("ucast eth0 10.0.0.1\nnode node1 node2\nauto_failback off\n", "node1 10.0.0.100 nginx", folder: "other");
 
         var run = await Import(_scratch["other"], "--address", "node1=10.0.0.1");
 

@@ -11,16 +11,16 @@ public sealed partial class HelpTests : IDisposable
 {
     private readonly Scratch _scratch = new();
 
-    private static CommandDescriptor Tree => CommandDescriptor.From(Mbr.Build(new CliHost(Stream.Null, Stream.Null, Stream.Null) { Connector = new FakeConnector() }));
+    private static CommandDescriptor CommandTree => CommandDescriptor.From(Mbr.Build(new CliHost(Stream.Null, Stream.Null, Stream.Null) { Connector = new FakeConnector() }));
 
-    public static TheoryData<string> Commands => [.. Tree.SelfAndDescendants().Where(static command => command is { HasAction: true, Path.Length: > 0 }).Select(static command => command.Path)];
+    public static TheoryData<string> Commands => [.. CommandTree.SelfAndDescendants().Where(static command => command is { HasAction: true, Path.Length: > 0 }).Select(static command => command.Path)];
 
     public void Dispose() => _scratch.Dispose();
 
-    private static Task<MbrRun> Run(params string[] arguments) => MbrRun.Of(new FakeConnector(), arguments);
+    private static Task<MbrRun> Run(params string[] arguments) => MbrRun.WithDaemons(new FakeConnector(), arguments);
 
     [Fact]
-    public void Every_entry_of_the_catalogue_is_listed_in_order_and_used_and_every_code_in_the_sources_is_an_entry()
+    public void Error_catalogue_is_sorted_complete_and_has_no_unused_entries()
     {
         var entries = typeof(ErrorCatalogue).GetFields(BindingFlags.Static | BindingFlags.Public)
             .Where(static field => field.FieldType == typeof(ErrorEntry))
@@ -39,10 +39,10 @@ public sealed partial class HelpTests : IDisposable
     [InlineData("MB1203")]
     [InlineData("mb1203")]
     [InlineData("1203")]
-    public async Task Explain_tells_sentence_cause_fix_and_exit_code(string asked)
+    public async Task Explain_prints_message_cause_fix_and_exit_code(string query)
     {
-        var run = await Run("explain", asked);
-        var json = await Run("explain", asked, "--json");
+        var run = await Run("explain", query);
+        var json = await Run("explain", query, "--json");
 
         Assert.Equal((0, 0), (run.ExitCode, json.ExitCode));
         Assert.Matches("^MB1203 cannot reach the daemon .*\n  exit code: 5 \\(.*\\)\n  cause: .+\n  fix: .+\n$", run.Output);
@@ -52,10 +52,10 @@ public sealed partial class HelpTests : IDisposable
     [Theory]
     [InlineData("1014")]
     [InlineData("[1014]")]
-    public async Task Explain_knows_the_events_of_the_log_in_the_words_of_the_manual(string asked)
+    public async Task Explain_describes_a_log_event_with_the_text_from_the_manual(string query)
     {
-        var run = await Run("explain", asked);
-        var json = await Run("explain", asked, "--json");
+        var run = await Run("explain", query);
+        var json = await Run("explain", query, "--json");
 
         Assert.Equal(
             """
@@ -69,7 +69,7 @@ public sealed partial class HelpTests : IDisposable
     }
 
     [Fact]
-    public void Rows_of_the_manual_are_read_without_its_marks()
+    public void Manual_table_rows_are_parsed_without_markdown_markup()
     {
         var row = Assert.Single(DocumentationEntry.Parse("| kind | level | meaning | mend |\n|---|---|---|---|\n| <a id=\"node-lost\"></a>`node-lost` | warning | a \\| b | `mbr x` |\n| a | b | c |\n"), static row => row.Names[0] != "kind");
 
@@ -79,7 +79,7 @@ public sealed partial class HelpTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Commands))]
-    public async Task Help_keeps_its_columns_together(string command)
+    public async Task Command_help_has_no_wide_gaps_between_columns(string command)
     {
         var run = await Run([.. command.Split(' '), "--help"]);
 
@@ -88,7 +88,7 @@ public sealed partial class HelpTests : IDisposable
     }
 
     [Fact]
-    public async Task The_help_of_the_whole_keeps_its_columns_together() => Assert.DoesNotMatch(@"\S {60,}\S", (await Run("--help")).Output);
+    public async Task Top_level_help_has_no_wide_gaps_between_columns() => Assert.DoesNotMatch(@"\S {60,}\S", (await Run("--help")).Output);
 
     [Fact]
     public async Task Explain_lists_the_whole_catalogue()
@@ -101,7 +101,7 @@ public sealed partial class HelpTests : IDisposable
     }
 
     [Fact]
-    public async Task A_code_or_page_that_does_not_exist_is_exit_4_and_cannot_drive_the_terminal()
+    public async Task Unknown_code_or_manual_page_exits_4_and_control_characters_are_escaped()
     {
         var code = await Run("explain", "MB\e[2J");
         var page = await Run("man", "no\e[2Jpage");
@@ -121,56 +121,56 @@ public sealed partial class HelpTests : IDisposable
     [InlineData("mbr explain MB120", "MB1201 MB1202 MB1203")]
     [InlineData("mbr status --timeout 3s --js", "--json")]
     [InlineData("mbr nonsense", "")]
-    public async Task Bash_completes_what_the_program_knows(string typed, string offered)
+    public async Task Bash_completion_offers_commands_options_and_values(string typed, string offered)
     {
         var script = (await Run("completion", "bash")).Output;
         await File.WriteAllTextAsync(_scratch["mbr.bash"], script);
 
-        var answer = Shell("bash", "-c", $$"""
+        var completions = RunProgram("bash", "-c", $$"""
             set -u; source '{{_scratch["mbr.bash"]}}'
             COMP_WORDS=({{typed}}); COMP_CWORD=$(( ${#COMP_WORDS[@]} - 1 )); _mbr 2>/dev/null; echo "${COMPREPLY[@]}"
             """);
 
-        Assert.Equal("", Shell("bash", "-n", _scratch["mbr.bash"]).Trim());
+        Assert.Equal("", RunProgram("bash", "-n", _scratch["mbr.bash"]).Trim());
         if (offered.Length == 0)
-            Assert.Equal("", answer.Trim());
+            Assert.Equal("", completions.Trim());
         else
-            Assert.StartsWith(offered, answer.Trim(), StringComparison.Ordinal);
+            Assert.StartsWith(offered, completions.Trim(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Bash_completes_file_names_with_blanks_behind_an_option_that_takes_a_file()
+    public async Task Bash_completion_offers_file_names_with_spaces_after_a_file_option()
     {
         await File.WriteAllTextAsync(_scratch["mbr.bash"], (await Run("completion", "bash")).Output);
         await File.WriteAllTextAsync(_scratch["a b.sock"], "");
 
-        var answer = Shell("bash", "-c", $$"""
+        var completions = RunProgram("bash", "-c", $$"""
             source '{{_scratch["mbr.bash"]}}'; cd '{{_scratch.Folder}}'
             COMP_WORDS=(mbr status --socket a); COMP_CWORD=3; _mbr 2>/dev/null; echo "${#COMPREPLY[@]} ${COMPREPLY[0]}"
             """);
 
-        Assert.Equal("1 a b.sock", answer.Trim());
+        Assert.Equal("1 a b.sock", completions.Trim());
     }
 
     [Theory]
     [InlineData("zsh")]
     [InlineData("fish")]
-    public async Task The_other_shells_read_their_script_and_every_command_is_in_it(string shell)
+    public async Task Zsh_and_fish_completion_scripts_are_valid_and_cover_every_command(string shell)
     {
         var script = (await Run("completion", shell)).Output;
         await File.WriteAllTextAsync(_scratch["script"], script);
 
-        Assert.All(Tree.SelfAndDescendants().Where(static command => command.Path.Length > 0), command =>
+        Assert.All(CommandTree.SelfAndDescendants().Where(static command => command.Path.Length > 0), command =>
         {
             Assert.Contains("/" + command.Path.Replace(' ', '/'), script, StringComparison.Ordinal);
             Assert.All(command.Options, option => Assert.Contains(shell == "fish" && option.Name.StartsWith("--", StringComparison.Ordinal) ? $"-l {option.Name[2..]}" : option.Name, script, StringComparison.Ordinal));
         });
         if (HasProgram(shell))
-            Assert.Equal("", Shell(shell, "-n", _scratch["script"]).Trim());
+            Assert.Equal("", RunProgram(shell, "-n", _scratch["script"]).Trim());
     }
 
     [Fact]
-    public async Task A_shell_that_is_not_known_is_a_usage_error()
+    public async Task Completion_for_an_unknown_shell_is_a_usage_error()
     {
         Assert.Equal(64, (await Run("completion", "tcsh")).ExitCode);
     }
@@ -184,7 +184,7 @@ public sealed partial class HelpTests : IDisposable
         var pages = Directory.GetFiles(_scratch["man"]);
         Assert.Contains(_scratch["man/mbr.1"], pages);
         Assert.Contains(_scratch["man/membershipd.8"], pages);
-        Assert.All(Tree.Subcommands, command => Assert.Contains(_scratch[$"man/mbr-{command.Name}.1"], pages));
+        Assert.All(CommandTree.Subcommands, command => Assert.Contains(_scratch[$"man/mbr-{command.Name}.1"], pages));
         Assert.All(pages, page =>
         {
             var text = File.ReadAllText(page);
@@ -192,15 +192,15 @@ public sealed partial class HelpTests : IDisposable
             Assert.Contains("\n.SH \"NAME\"\n", text, StringComparison.Ordinal);
             Assert.All(text.Split('\n').Where(static line => line.StartsWith('.')), static line => Assert.Matches(@"^\.(TH|SH|SS|TP|PP|HP|RS|RE|nf|fi|nh)\b", line));
             if (HasProgram("groff"))
-                Assert.Equal("", Shell("groff", "-man", "-Tutf8", "-ww", "-z", page).Trim());
+                Assert.Equal("", RunProgram("groff", "-man", "-Tutf8", "-ww", "-z", page).Trim());
         });
     }
 
     [Theory]
     [MemberData(nameof(Commands))]
-    public async Task Every_command_is_in_the_manual_and_in_the_table_of_the_documentation(string path)
+    public async Task Every_command_is_in_its_man_page_and_in_the_cli_reference(string path)
     {
-        var command = Tree.SelfAndDescendants().Single(each => each.Path == path);
+        var command = CommandTree.SelfAndDescendants().Single(each => each.Path == path);
         var page = (await Run("man", $"mbr-{path.Split(' ')[0]}")).Output.Replace("\\-", "-", StringComparison.Ordinal);
         var table = await File.ReadAllTextAsync(Path.Combine(SourceTree.Root, "docs/operating/cli.md"));
 
@@ -210,7 +210,7 @@ public sealed partial class HelpTests : IDisposable
     }
 
     [Fact]
-    public void The_daemons_page_has_exactly_the_options_the_daemon_has()
+    public void Daemon_man_page_lists_exactly_the_daemons_options()
     {
         var help = File.ReadAllText(Path.Combine(SourceTree.Root, "src/Daemon/Infrastructure/CommandLine.cs")).Split("\"\"\"")[1];
         var options = HelpOption().Matches(help).Select(static match => match.Groups["name"].Value);
@@ -219,7 +219,7 @@ public sealed partial class HelpTests : IDisposable
     }
 
     /// <summary>Runs a program and returns its standard error followed by its standard output. The exit code is not checked.</summary>
-    private static string Shell(string program, params string[] arguments)
+    private static string RunProgram(string program, params string[] arguments)
     {
         using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
         var output = process.StandardOutput.ReadToEndAsync();

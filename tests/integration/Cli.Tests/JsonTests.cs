@@ -7,10 +7,10 @@ namespace Membership.Cli.Tests;
 public sealed class JsonTests
 {
     private static Task<MbrRun> Run(GetStatusResponse status, params string[] arguments) =>
-        MbrRun.Of(FakeConnector.To(new FakeDaemon { Status = status, Views = { Clusters.View(1, [1, 2]) }, StreamsEnd = true }), arguments);
+        MbrRun.WithDaemons(FakeConnector.To(new FakeDaemon { Status = status, Views = { Clusters.View(1, [1, 2]) }, StreamsEnd = true }), arguments);
 
     [Fact]
-    public async Task Status_has_the_documented_shape()
+    public async Task Status_JSON_has_the_documented_fields()
     {
         var run = await Run(Clusters.Degraded(), "status", "--json");
 
@@ -36,7 +36,7 @@ public sealed class JsonTests
     }
 
     [Fact]
-    public async Task Status_has_a_row_for_every_configured_node_the_unreachable_ones_too()
+    public async Task Status_lists_every_configured_node_including_unreachable_ones()
     {
         var status = Clusters.Degraded();
         status.Nodes[2].Absence = "left";
@@ -59,7 +59,7 @@ public sealed class JsonTests
     }
 
     [Fact]
-    public async Task Status_without_a_view_says_null_and_exits_2()
+    public async Task Status_without_a_view_reports_a_null_view_and_exits_2()
     {
         var status = Clusters.NoQuorum();
         status.View = null;
@@ -76,7 +76,7 @@ public sealed class JsonTests
     [InlineData("link list", "links")]
     [InlineData("link matrix", "rows")]
     [InlineData("view list", "views")]
-    public async Task Every_list_is_one_object_with_a_named_array(string command, string array)
+    public async Task List_commands_print_one_object_with_a_named_array(string command, string array)
     {
         var run = await Run(Clusters.OneWay(), [.. command.Split(' '), "--json"]);
 
@@ -85,7 +85,7 @@ public sealed class JsonTests
     }
 
     [Fact]
-    public async Task The_matrix_names_one_way_pairs()
+    public async Task Link_matrix_lists_node_pairs_with_one_way_connectivity()
     {
         var run = await Run(Clusters.OneWay(), "link", "matrix", "--json");
 
@@ -95,7 +95,7 @@ public sealed class JsonTests
     }
 
     [Fact]
-    public async Task Watch_writes_one_view_a_line_and_fails_when_the_daemon_ends_it()
+    public async Task Watch_prints_one_view_per_line_and_fails_when_the_daemon_ends_the_stream()
     {
         var run = await Run(Clusters.Healthy(), "watch", "--json");
 
@@ -108,13 +108,13 @@ public sealed class JsonTests
     }
 
     [Fact]
-    public async Task View_list_reads_as_many_views_as_asked_for_and_stops_at_the_current_one()
+    public async Task View_list_reads_the_requested_number_of_views_and_stops_at_the_current_view()
     {
         var daemon = new FakeDaemon { Status = Clusters.Healthy() };
         daemon.Status.View = Clusters.View(4, [1, 2]);
         daemon.Views.AddRange([Clusters.View(3, [1, 2], transitional: true, left: [3]), Clusters.View(4, [1, 2])]);
 
-        var run = await MbrRun.Of(FakeConnector.To(daemon), "view", "list", "--json", "--count", "2");
+        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "view", "list", "--json", "--count", "2");
 
         var views = run.Json.GetProperty("views").EnumerateArray().ToList();
         Assert.Equal(["transitional", "regular"], views.Select(static view => view.GetProperty("kind").GetString()));
@@ -122,7 +122,7 @@ public sealed class JsonTests
     }
 
     [Fact]
-    public async Task A_hostile_name_stays_inside_its_json_string()
+    public async Task Quotes_and_control_characters_in_a_node_name_are_escaped_in_JSON()
     {
         var status = Clusters.Healthy();
         status.Nodes[0].Name = "\"},\e[2J\n";
@@ -143,8 +143,8 @@ public sealed class JsonTests
         var daemon = new FakeDaemon { Status = Clusters.Healthy(), StreamsEnd = true };
         daemon.Views.AddRange([Clusters.View(1, [1]), Clusters.View(2, [1, 2])]);
 
-        var json = await MbrRun.Of(FakeConnector.To(daemon), "status", "--watch", "--json");
-        var text = await MbrRun.Of(FakeConnector.To(daemon), "status", "--watch");
+        var json = await MbrRun.WithDaemons(FakeConnector.To(daemon), "status", "--watch", "--json");
+        var text = await MbrRun.WithDaemons(FakeConnector.To(daemon), "status", "--watch");
 
         Assert.Equal(2, json.JsonLines.Count);
         Assert.Equal(1, json.ExitCode);

@@ -7,7 +7,7 @@ namespace Membership.Cli.Tests;
 /// <summary>Tests the warning for a link whose addresses lie in different networks, as seen from the local host's interfaces.</summary>
 public sealed class LinkNetworkTests : IDisposable
 {
-    private static readonly LocalAddress[] Own =
+    private static readonly LocalAddress[] LocalAddresses =
     [
         new("eth0", IPAddress.Parse("10.0.0.1"), 24), new("eth0", IPAddress.Parse("172.16.0.1"), 16), new("eth1", IPAddress.Parse("192.168.1.1"), 24),
         new("eth2", IPAddress.Parse("10.0.0.9"), 24), new("eth3", IPAddress.Parse("172.16.5.1"), 24), new("eth1", IPAddress.Parse("fd00:1::1"), 64),
@@ -26,18 +26,18 @@ public sealed class LinkNetworkTests : IDisposable
     [InlineData("10.0.0.1", "10.20.0.2", false)]        // The second address is behind a router.
     [InlineData("10.0.0.1", "172.16.5.2", true)]        // Both 172.16 subnets match, and the longest prefix wins.
     [InlineData("fd00:1::1", "fd00:1::2", false)]
-    public void A_link_over_two_cables_is_named(string first, string second, bool isMixed)
+    public void Link_whose_addresses_are_reached_through_different_interfaces_is_detected(string first, string second, bool spansNetworks)
     {
         static (string, IReadOnlyList<IPEndPoint>) Node(string name, string address) => (name, [new IPEndPoint(IPAddress.Parse(address), 5405)]);
 
-        Assert.Equal(isMixed, LinkNetworks.FindLinksSpanningNetworks([Node("n1", first), Node("n2", second)], Own).Any());
+        Assert.Equal(spansNetworks, LinkNetworks.FindLinksSpanningNetworks([Node("n1", first), Node("n2", second)], LocalAddresses).Any());
     }
 
     [Fact]
-    public async Task A_new_configuration_with_such_a_link_has_a_warning()
+    public async Task Config_init_warns_about_a_link_that_spans_two_networks()
     {
-        var run = await MbrRun.With(
-            new MbrSetup(new FakeConnector()) { Machine = new LocalHost("n1", Own, static _ => false) },
+        var run = await MbrRun.WithSetup(
+            new MbrSetup(new FakeConnector()) { Host = new LocalHost("n1", LocalAddresses, static _ => false) },
             "config", "init", "--cluster", "web", "--nodes", "n1=10.0.0.1+192.168.1.1,n2=10.0.0.2+10.0.0.3", "--out", _scratch.Folder);
 
         Assert.Equal(0, run.ExitCode);

@@ -16,12 +16,12 @@ internal sealed record MbrRun(int ExitCode, string Output, string Error)
         [.. Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => JsonDocument.Parse(line).RootElement)];
 
     /// <summary>Runs an <c>mbr</c> command line against the given daemons with the default setup, and captures its output.</summary>
-    public static Task<MbrRun> Of(Run.IDaemonConnector daemons, params string[] arguments) => With(new MbrSetup(daemons), arguments);
+    public static Task<MbrRun> WithDaemons(Run.IDaemonConnector daemons, params string[] arguments) => WithSetup(new MbrSetup(daemons), arguments);
 
     /// <summary>Runs an <c>mbr</c> command line with the given setup, and captures its output.</summary>
-    public static async Task<MbrRun> With(MbrSetup setup, params string[] arguments)
+    public static async Task<MbrRun> WithSetup(MbrSetup setup, params string[] arguments)
     {
-        using var input = new MemoryStream(setup.Input ?? Encoding.UTF8.GetBytes(setup.Typed ?? ""));
+        using var input = new MemoryStream(setup.Input ?? Encoding.UTF8.GetBytes(setup.TerminalInput ?? ""));
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(setup.Cancellation);
         using var output = new InterruptingStream(setup.InterruptAfterLines, stop);
         using var error = new MemoryStream();
@@ -31,12 +31,12 @@ internal sealed record MbrRun(int ExitCode, string Output, string Error)
             Terminal = setup.Terminal,
             Environment = name => setup.Environment.GetValueOrDefault(name),
             InputIsRedirected = setup.Input is not null,
-            ErrorIsTerminal = setup.ErrorIsWatched,
+            ErrorIsTerminal = setup.ErrorIsTerminal,
             Time = setup.Time,
-            ProgramDirectory = setup.ProgramFolder,
-            InspectLocalHost = () => setup.Machine,
+            ProgramDirectory = setup.ProgramDirectory,
+            InspectLocalHost = () => setup.Host,
         };
-        var exitCode = await HeartbeatPrograms.RunAsync(setup.StartedAs, arguments, host, stop.Token);
+        var exitCode = await HeartbeatPrograms.RunAsync(setup.ProgramName, arguments, host, stop.Token);
         var run = new MbrRun(exitCode, Encoding.UTF8.GetString(output.ToArray()), Encoding.UTF8.GetString(error.ToArray()));
         Assert.DoesNotMatch(@"\{[a-z]+\}", run.Error);   // Catches unfilled placeholders in error catalogue messages.
         return run;
@@ -47,7 +47,7 @@ internal sealed record MbrRun(int ExitCode, string Output, string Error)
 internal sealed record MbrSetup(Run.IDaemonConnector Daemons)
 {
     /// <summary>The name under which the program is invoked: <c>mbr</c>, or the name of a symbolic link to it.</summary>
-    public string StartedAs { get; init; } = "mbr";
+    public string ProgramName { get; init; } = "mbr";
 
     public Terminal Terminal { get; init; } = Terminal.Plain;
 
@@ -57,15 +57,15 @@ internal sealed record MbrSetup(Run.IDaemonConnector Daemons)
     public byte[]? Input { get; init; }
 
     /// <summary>The text that the operator types when standard input is a terminal.</summary>
-    public string? Typed { get; init; }
+    public string? TerminalInput { get; init; }
 
     /// <summary>Whether standard error is a terminal.</summary>
-    public bool ErrorIsWatched { get; init; }
+    public bool ErrorIsTerminal { get; init; }
 
-    public string ProgramFolder { get; init; } = "/nonexistent";
+    public string ProgramDirectory { get; init; } = "/nonexistent";
 
     /// <summary>The local host's name, addresses and files, as <c>mbr config import</c> sees them.</summary>
-    public LocalHost Machine { get; init; } = LocalHost.Unknown;
+    public LocalHost Host { get; init; } = LocalHost.Unknown;
 
     public TimeProvider Time { get; init; } = new StoppedClock();
 
@@ -78,13 +78,13 @@ internal sealed record MbrSetup(Run.IDaemonConnector Daemons)
 /// <summary>An output stream that cancels the command once the given number of lines has been written.</summary>
 internal sealed class InterruptingStream(int lines, CancellationTokenSource stop) : MemoryStream
 {
-    private int _written;
+    private int _linesWritten;
 
     public override void Write(byte[] buffer, int offset, int count)
     {
         base.Write(buffer, offset, count);
-        _written += buffer.AsSpan(offset, count).Count((byte)'\n');
-        if (lines > 0 && _written >= lines) stop.Cancel();
+        _linesWritten += buffer.AsSpan(offset, count).Count((byte)'\n');
+        if (lines > 0 && _linesWritten >= lines) stop.Cancel();
     }
 }
 

@@ -3,7 +3,7 @@ namespace Membership.Cli.Tests;
 /// <summary>Tests <c>mbr node add</c> and <c>mbr node remove</c> on real files, validated by the daemon's configuration check.</summary>
 public sealed class NodeChangeTests : IDisposable
 {
-    private const string Three = """
+    private const string ThreeNodeConfig = """
         cluster: web   # ours
         key_file: web.key
         nodes:
@@ -19,21 +19,21 @@ public sealed class NodeChangeTests : IDisposable
 
     public void Dispose() => _scratch.Dispose();
 
-    private static Task<MbrRun> Type(string daemon, string line, string file) => MbrRun.With(
+    private static Task<MbrRun> RunWithDaemon(string daemon, string line, string file) => MbrRun.WithSetup(
         new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = daemon }, Time = TimeProvider.System }, [.. line.Split(' '), "--config", file]);
 
-    private Task<MbrRun> Run(string line) => Type(SourceTree.Daemon, line, File);
+    private Task<MbrRun> Run(string line) => RunWithDaemon(SourceTree.Daemon, line, File);
 
     private Task Write(string text) => System.IO.File.WriteAllTextAsync(File, text);
 
     private Task<string> Read() => System.IO.File.ReadAllTextAsync(File);
 
     // Writes a fake daemon whose configuration check always passes, for tests that do not depend on the real check.
-    private async Task<string> Agreeing(string more = "")
+    private async Task<string> WriteFakeDaemon(string extraCommands = "")
     {
         await System.IO.File.WriteAllTextAsync(_scratch["yes"], $$"""
             #!/bin/sh
-            {{more}}
+            {{extraCommands}}
             echo '{"mistakes":[],"warnings":[]}'
 
             """);
@@ -42,14 +42,14 @@ public sealed class NodeChangeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_node_is_added_with_the_next_id_and_the_ports_of_the_others_and_the_steps_that_are_left_are_named()
+    public async Task Node_add_assigns_the_next_id_and_the_shared_ports_and_lists_the_remaining_steps()
     {
-        await Write(Three);
+        await Write(ThreeNodeConfig);
 
         var run = await Run("node add n4 10.0.0.4 fd00::4");
 
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
-        Assert.Equal(Three + "  - { name: n4, id: 4, links: [\"10.0.0.4:5405\", \"[fd00::4]:5406\"] }\n", await Read());
+        Assert.Equal(ThreeNodeConfig + "  - { name: n4, id: 4, links: [\"10.0.0.4:5405\", \"[fd00::4]:5406\"] }\n", await Read());
         Assert.Equal($"""
             added n4 (id 4, 10.0.0.4:5405 [fd00::4]:5406) to {File}
             next:
@@ -62,11 +62,11 @@ public sealed class NodeChangeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_node_is_removed_and_its_daemon_stopped_last()
+    public async Task Node_remove_edits_the_file_and_lists_stopping_the_daemon_as_the_last_step()
     {
-        await Write(Three);
+        await Write(ThreeNodeConfig);
 
-        var run = await Type(await Agreeing(), "node remove 3 --json", File);
+        var run = await RunWithDaemon(await WriteFakeDaemon(), "node remove 3 --json", File);
 
         Assert.Equal(0, run.ExitCode);
         Assert.EndsWith("\"[fd00::2]:5406\"] }\n  # id 3 was n3: do not reuse it for another node\n", await Read(), StringComparison.Ordinal);
@@ -81,26 +81,26 @@ public sealed class NodeChangeTests : IDisposable
         "nodes[3].name is n1, which the node on line 4 already uses. Give each node a unique name. nodes[3].id is 2, which the node on line 5 already uses. Give each node a unique id. " +
         "nodes[3].links[0] is 10.0.0.3:5405, which is already used on line 6.")]
     [InlineData("node remove n3", "resources[0].only[0] is n3, which is not a configured node")]
-    public async Task What_the_daemon_would_refuse_is_refused_in_its_words_and_nothing_is_written(string line, string sentence)
+    public async Task Invalid_change_is_rejected_with_the_daemon_error_and_nothing_is_written(string line, string message)
     {
-        const string WithResource = Three + "resources:\n  - { name: db, type: process, command: [/x], only: [n3] }\n";
+        const string WithResource = ThreeNodeConfig + "resources:\n  - { name: db, type: process, command: [/x], only: [n3] }\n";
         await Write(WithResource);
 
         var run = await Run(line);
 
         Assert.Equal(78, run.ExitCode);
-        Assert.StartsWith($"MB1608 {File} was not changed, because the result would be invalid: {sentence}", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith($"MB1608 {File} was not changed, because the result would be invalid: {message}", run.Error, StringComparison.Ordinal);
         Assert.Equal(WithResource, await Read());
         Assert.Equal([File], Directory.GetFiles(_scratch.Folder));
     }
 
     [Fact]
-    public async Task Mistakes_that_were_there_before_are_not_blamed_on_the_change()
+    public async Task Existing_errors_in_the_file_are_not_blamed_on_the_change()
     {
-        await Write(Three);
-        var daemon = await Agreeing("""f=${1#*=}; echo "{\"mistakes\":[{\"file\":\"$f\",\"line\":9,\"path\":\"quorom\",\"text\":\"is no option.\"}],\"warnings\":[]}"; exit 78""");
+        await Write(ThreeNodeConfig);
+        var daemon = await WriteFakeDaemon("""f=${1#*=}; echo "{\"mistakes\":[{\"file\":\"$f\",\"line\":9,\"path\":\"quorom\",\"text\":\"is no option.\"}],\"warnings\":[]}"; exit 78""");
 
-        var run = await Type(daemon, "node add n4 10.0.0.4 fd00::4", File);
+        var run = await RunWithDaemon(daemon, "node add n4 10.0.0.4 fd00::4", File);
 
         Assert.Equal(78, run.ExitCode);
         Assert.StartsWith($"MB1607 cannot edit {File}: it already has errors: quorom is no option\n", run.Error, StringComparison.Ordinal);
@@ -114,9 +114,9 @@ public sealed class NodeChangeTests : IDisposable
     [InlineData("node add n4 10.0.0.4 fd00::4 --id 0", 64, "MB1004")]
     [InlineData("node add n4 10.0.0.4 fd00::4 --votes 1000001", 64, "MB1004")]
     [InlineData("node remove n9", 4, "MB1013 node n9 not found; known nodes: n1, n2, n3")]
-    public async Task A_wrong_command_line_says_what_is_wrong(string line, int exitCode, string text)
+    public async Task Invalid_arguments_report_a_specific_error_and_exit_code(string line, int exitCode, string text)
     {
-        await Write(Three);
+        await Write(ThreeNodeConfig);
 
         var run = await Run(line);
 
@@ -125,39 +125,39 @@ public sealed class NodeChangeTests : IDisposable
     }
 
     [Fact]
-    public async Task Where_the_ports_differ_the_new_one_is_asked_for()
+    public async Task Node_add_requires_a_port_if_the_existing_nodes_use_different_ports()
     {
-        await Write(Three.Replace("10.0.0.2:5405", "10.0.0.2:5407", StringComparison.Ordinal));
-        var daemon = await Agreeing();
+        await Write(ThreeNodeConfig.Replace("10.0.0.2:5405", "10.0.0.2:5407", StringComparison.Ordinal));
+        var daemon = await WriteFakeDaemon();
 
-        var guessed = await Type(daemon, "node add n4 10.0.0.4 [fd00::4]", File);
-        var said = await Type(daemon, "node add n4 10.0.0.4:5408 [fd00::4]:5409", File);
+        var withoutPort = await RunWithDaemon(daemon, "node add n4 10.0.0.4 [fd00::4]", File);
+        var withPort = await RunWithDaemon(daemon, "node add n4 10.0.0.4:5408 [fd00::4]:5409", File);
 
-        Assert.Contains("different ports on link A (5405, 5407); specify a port, for example 10.0.0.4:5405", guessed.Error, StringComparison.Ordinal);
-        Assert.Equal(0, said.ExitCode);
+        Assert.Contains("different ports on link A (5405, 5407); specify a port, for example 10.0.0.4:5405", withoutPort.Error, StringComparison.Ordinal);
+        Assert.Equal(0, withPort.ExitCode);
         Assert.Contains("[\"10.0.0.4:5408\", \"[fd00::4]:5409\"]", await Read(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_dry_run_shows_the_lines_and_writes_nothing()
+    public async Task Dry_run_shows_the_changed_lines_and_writes_nothing()
     {
-        await Write(Three);
+        await Write(ThreeNodeConfig);
 
-        var run = await Type(await Agreeing(), "node remove n2 --dry-run", File);
+        var run = await RunWithDaemon(await WriteFakeDaemon(), "node remove n2 --dry-run", File);
 
         Assert.Equal("   5 -   - { name: n2, id: 2, links: [\"10.0.0.2:5405\", \"[fd00::2]:5406\"] }\n   5 +   # id 2 was n2: do not reuse it for another node\n", run.Output);
-        Assert.Equal(Three, await Read());
+        Assert.Equal(ThreeNodeConfig, await Read());
     }
 
     [Fact]
-    public async Task Link_mode_mark_and_line_ends_of_the_file_stay()
+    public async Task Edit_preserves_the_symlink_file_mode_byte_order_mark_and_line_endings()
     {
-        var text = "\uFEFF" + Three.Replace("\n", "\r\n", StringComparison.Ordinal);
+        var text = "\uFEFF" + ThreeNodeConfig.Replace("\n", "\r\n", StringComparison.Ordinal);
         await System.IO.File.WriteAllTextAsync(_scratch["real.yaml"], text);
         System.IO.File.SetUnixFileMode(_scratch["real.yaml"], (UnixFileMode)0b110_100_000);
         System.IO.File.CreateSymbolicLink(File, "real.yaml");
 
-        var run = await Type(await Agreeing(), "node add n4 10.0.0.4 fd00::4", File);
+        var run = await RunWithDaemon(await WriteFakeDaemon(), "node add n4 10.0.0.4 fd00::4", File);
 
         Assert.Equal(0, run.ExitCode);
         Assert.Equal("real.yaml", new FileInfo(File).LinkTarget);
@@ -167,11 +167,11 @@ public sealed class NodeChangeTests : IDisposable
     }
 
     [RootFact("changes the owner of the file")]
-    public async Task The_owner_of_the_file_stays()
+    public async Task Edit_preserves_the_file_owner()
     {
-        await Write(Three);
+        await Write(ThreeNodeConfig);
 
-        var run = await Type(await Agreeing($"chown 65534:65533 '{File}'"), "node add n4 10.0.0.4 fd00::4", File);
+        var run = await RunWithDaemon(await WriteFakeDaemon($"chown 65534:65533 '{File}'"), "node add n4 10.0.0.4 fd00::4", File);
 
         Assert.Equal(0, run.ExitCode);
         using var stat = System.Diagnostics.Process.Start(new System.Diagnostics.ProcessStartInfo("stat", ["-c", "%u:%g", File]) { RedirectStandardOutput = true })!;
@@ -179,35 +179,35 @@ public sealed class NodeChangeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_file_that_somebody_changed_meanwhile_is_not_overwritten()
+    public async Task Concurrently_modified_file_is_not_overwritten()
     {
-        await Write(Three);
+        await Write(ThreeNodeConfig);
 
-        var run = await Type(await Agreeing($"echo '# mine' >> '{File}'"), "node add n4 10.0.0.4 fd00::4", File);
+        var run = await RunWithDaemon(await WriteFakeDaemon($"echo '# mine' >> '{File}'"), "node add n4 10.0.0.4 fd00::4", File);
 
         Assert.Equal(75, run.ExitCode);
         Assert.Contains("MB1609", run.Error, StringComparison.Ordinal);
-        Assert.Equal(Three + "# mine\n", await Read());
+        Assert.Equal(ThreeNodeConfig + "# mine\n", await Read());
         Assert.Equal(2, Directory.GetFiles(_scratch.Folder).Length);   // Only the configuration file and the fake daemon remain.
     }
 
     [Fact]
-    public async Task Certificates_are_named_where_the_cluster_has_them()
+    public async Task Node_add_lists_certificate_steps_if_the_cluster_uses_TLS_or_a_witness()
     {
-        await Write(Three + "api: { tcp: \"10.0.0.0/24:7801\" }\nquorum: { witness: { address: \"w:5403\", algorithm: ffsplit, ca_file: w/ca.pem, certificate_file: w/node.pem, key_file: w/node.key } }\n");
+        await Write(ThreeNodeConfig + "api: { tcp: \"10.0.0.0/24:7801\" }\nquorum: { witness: { address: \"w:5403\", algorithm: ffsplit, ca_file: w/ca.pem, certificate_file: w/node.pem, key_file: w/node.key } }\n");
 
-        var run = await Type(await Agreeing(), "node add n4 10.0.0.4 fd00::4", File);
+        var run = await RunWithDaemon(await WriteFakeDaemon(), "node add n4 10.0.0.4 fd00::4", File);
 
         Assert.Contains("copy tls/ca.pem to n4, and issue its own tls/node.pem and tls/node.key: mbr ca issue n4 --node --san 10.0.0.4 --dir DIR\n", run.Output, StringComparison.Ordinal);
         Assert.Contains("copy w/ca.pem to n4, and issue its own w/node.pem and w/node.key: mbr ca issue n4 --san membership://web/node/n4 --dir DIR\n", run.Output, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_file_that_is_missing_or_no_text_says_so()
+    public async Task Missing_or_non_UTF8_file_is_reported()
     {
         await System.IO.File.WriteAllBytesAsync(_scratch["latin"], [0x63, 0xe9, 0x0a]);
 
         Assert.Contains("MB1603", (await Run("node remove n1")).Error, StringComparison.Ordinal);
-        Assert.Contains("it is not valid UTF-8", (await Type(SourceTree.Daemon, "node remove n1", _scratch["latin"])).Error, StringComparison.Ordinal);
+        Assert.Contains("it is not valid UTF-8", (await RunWithDaemon(SourceTree.Daemon, "node remove n1", _scratch["latin"])).Error, StringComparison.Ordinal);
     }
 }

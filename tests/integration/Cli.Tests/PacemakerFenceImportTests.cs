@@ -5,14 +5,14 @@ namespace Membership.Cli.Tests;
 /// <summary>Tests that the Pacemaker fencing import never guesses: it imports a setting, reports it as not imported, or fails.</summary>
 public sealed class PacemakerFenceImportTests : IDisposable
 {
-    private const string Named = "name: n1\nnodeid: 1\nring0_addr: 10.0.0.1\n}\nnode {\nname: n2\nnodeid: 2\nring0_addr: 10.0.0.2";
+    private const string NamedNodes = "name: n1\nnodeid: 1\nring0_addr: 10.0.0.1\n}\nnode {\nname: n2\nnodeid: 2\nring0_addr: 10.0.0.2";
     private const string Pdu = "primitive pdu stonith:fence_apc params ip=10.0.9.8 ";
-    private const string Mapped = Pdu + "pcmk_host_map=\"n1:1;n2:2\" ";
-    private const string Second = "\nprimitive pdu2 stonith:fence_apc params ip=10.0.9.9 pcmk_host_map=\"n1:1;n2:2\"\n";
+    private const string MappedPdu = Pdu + "pcmk_host_map=\"n1:1;n2:2\" ";
+    private const string SecondPdu = "\nprimitive pdu2 stonith:fence_apc params ip=10.0.9.9 pcmk_host_map=\"n1:1;n2:2\"\n";
     private const string Plug1 = "{ agent: \"fence_apc\", ip: \"10.0.9.8\", plug: \"1\" }";
     private const string Plug2 = "{ agent: \"fence_apc\", ip: \"10.0.9.8\", plug: \"2\" }";
-    private const string Both1 = "[" + Plug1 + ", { agent: \"fence_apc\", ip: \"10.0.9.9\", plug: \"1\" }]";
-    private const string Both2 = "[" + Plug2 + ", { agent: \"fence_apc\", ip: \"10.0.9.9\", plug: \"2\" }]";
+    private const string BothPdusPlug1 = "[" + Plug1 + ", { agent: \"fence_apc\", ip: \"10.0.9.9\", plug: \"1\" }]";
+    private const string BothPdusPlug2 = "[" + Plug2 + ", { agent: \"fence_apc\", ip: \"10.0.9.9\", plug: \"2\" }]";
 
     private readonly Scratch _scratch = new();
 
@@ -22,15 +22,15 @@ public sealed class PacemakerFenceImportTests : IDisposable
     [InlineData(Pdu + "pcmk_host_map=\"n1=1;n2=2\"", Plug1, Plug2)]
     [InlineData(Pdu + "pcmk_host_map=\"n1.example.com:1 N2.example.com:2\"", Plug1, Plug2)]
     [InlineData(Pdu + "pcmk_host_map=\"10.0.0.1:1;10.0.0.2:2\"", Plug1, Plug2)]
-    [InlineData(Mapped + "port=dynamic pcmk_host_list=n1,n2", Plug1, Plug2)]
+    [InlineData(MappedPdu + "port=dynamic pcmk_host_list=n1,n2", Plug1, Plug2)]
     [InlineData("crm configure primitive pdu stonith:fence_apc ip=10.0.9.8\n  params pcmk_host_map=\"n1:1;n2:2\"", Plug1, Plug2)]
     [InlineData("rsc_template t stonith:fence_apc params ip=10.0.9.8\nprimitive a @t params pcmk_host_map=\"n1:1;n2:2\"", Plug1, Plug2)]
-    [InlineData(Mapped + "\nprimitive gw stonith:fence_heuristics_ping\nfencing_topology n1: gw,pdu n2: gw,pdu", Plug1, Plug2)]
-    [InlineData(Mapped + Second + "fencing_topology pattern:^n[12]$ pdu,pdu2", Both1, Both2)]
-    [InlineData(Mapped + Second + "fencing_topology n1.example.com: pdu,pdu2 N2: pdu,pdu2", Both1, Both2)]
-    [InlineData(Mapped + Second + "node 1: n1 attributes rack=a\nfencing_topology attr:rack=a pdu,pdu2 n2: pdu", Both1, Plug2)]
-    [InlineData(Mapped + "\nprimitive b stonith:fence_ours\nfencing_topology n1: pdu,b n2: pdu", "", Plug2)]
-    [InlineData(Mapped + Second + "clone c pdu2 meta target-role=Stopped", Plug1, Plug2)]
+    [InlineData(MappedPdu + "\nprimitive gw stonith:fence_heuristics_ping\nfencing_topology n1: gw,pdu n2: gw,pdu", Plug1, Plug2)]
+    [InlineData(MappedPdu + SecondPdu + "fencing_topology pattern:^n[12]$ pdu,pdu2", BothPdusPlug1, BothPdusPlug2)]
+    [InlineData(MappedPdu + SecondPdu + "fencing_topology n1.example.com: pdu,pdu2 N2: pdu,pdu2", BothPdusPlug1, BothPdusPlug2)]
+    [InlineData(MappedPdu + SecondPdu + "node 1: n1 attributes rack=a\nfencing_topology attr:rack=a pdu,pdu2 n2: pdu", BothPdusPlug1, Plug2)]
+    [InlineData(MappedPdu + "\nprimitive b stonith:fence_ours\nfencing_topology n1: pdu,b n2: pdu", "", Plug2)]
+    [InlineData(MappedPdu + SecondPdu + "clone c pdu2 meta target-role=Stopped", Plug1, Plug2)]
     [InlineData(Pdu + "plug=1\nprimitive b stonith:fence_apc params ip=10.0.9.8 plug=2\nfencing_topology n1: pdu n2: b", Plug1, Plug2)]
     [InlineData(
         "primitive a stonith:fence_virsh params port=n1\nprimitive b stonith:fence_virsh params port=n2\nlocation l a -inf: n1",
@@ -49,13 +49,13 @@ public sealed class PacemakerFenceImportTests : IDisposable
           <primitive id="pdu2" class="stonith" type="fence_apc">
             <instance_attributes id-ref="m"/><instance_attributes id="j"><nvpair id="r" name="ip" value="10.0.9.9"/></instance_attributes></primitive>
         </resources><fencing-topology><fencing-level id="l" target-pattern="n.*" index="1" devices="pdu,pdu2"/></fencing-topology></configuration></cib>
-        """, Both1, Both2)]
-    public async Task Each_node_gets_exactly_the_devices_that_fence_it(string pacemaker, string first, string second)
+        """, BothPdusPlug1, BothPdusPlug2)]
+    public async Task Each_node_gets_exactly_its_own_fence_devices(string pacemaker, string first, string second)
     {
         var run = await ImportAsync(pacemaker);
 
         Assert.True(run.ExitCode == 0, run.Error);
-        Assert.Equal([first, second], Devices(run));
+        Assert.Equal([first, second], FenceDevicesPerNode(run));
         Assert.Equal(first.Length == 0, run.Error.Contains("action needed: node n1: has no fence device", StringComparison.Ordinal));
         Assert.Equal(second.Length == 0, run.Error.Contains("action needed: node n2: has no fence device", StringComparison.Ordinal));
     }
@@ -77,25 +77,25 @@ public sealed class PacemakerFenceImportTests : IDisposable
         "primitive a stonith:fence_ipmilan params ip=10.0.9.1 pcmk_host_list=n1\nprimitive b stonith:fence_ilo4 params ipaddr=10.0.9.1 "
             + "pcmk_host_list=n2",
         "n1 and n2 have the same address and plug")]
-    [InlineData(Mapped + Second + "fencing_topology node-1: pdu,pdu2", "would count as fenced when only one of its devices is off")]
-    [InlineData(Mapped + "\nfencing_topology n1: pdu,gone", "a device that is not in the file")]
-    [InlineData(Mapped + "\nfencing_topology pattern:( pdu", "the level's pattern cannot be evaluated")]
-    [InlineData(Mapped + "\n" + Mapped, "another device has the same id")]
-    [InlineData(Mapped + "ip=10.0.9.9", "ip is set to different values")]
-    [InlineData(Mapped + "params rule #uname eq n1 ip=10.0.9.9", "its settings contain a rule")]
-    [InlineData(Mapped + "login=\"ha password=geheim", "the line has an unclosed quote")]
-    [InlineData(Mapped + "password=very geheim", "a word that is not NAME=VALUE")]
-    [InlineData(Mapped + "password=\"******\"", "password is masked or a placeholder")]
-    [InlineData(Mapped + "passwd=lrm://", "password is masked or a placeholder")]
-    [InlineData(Mapped + "community=XXXXXX", "community is masked or a placeholder")]
-    [InlineData(Mapped + "username=\"{{ user }}\"", "username is masked or a placeholder")]
-    [InlineData(Mapped + "pcmk_off_timeout=soon", "pcmk_off_timeout is not a valid duration")]
+    [InlineData(MappedPdu + SecondPdu + "fencing_topology node-1: pdu,pdu2", "would count as fenced when only one of its devices is off")]
+    [InlineData(MappedPdu + "\nfencing_topology n1: pdu,gone", "a device that is not in the file")]
+    [InlineData(MappedPdu + "\nfencing_topology pattern:( pdu", "the level's pattern cannot be evaluated")]
+    [InlineData(MappedPdu + "\n" + MappedPdu, "another device has the same id")]
+    [InlineData(MappedPdu + "ip=10.0.9.9", "ip is set to different values")]
+    [InlineData(MappedPdu + "params rule #uname eq n1 ip=10.0.9.9", "its settings contain a rule")]
+    [InlineData(MappedPdu + "login=\"ha password=geheim", "the line has an unclosed quote")]
+    [InlineData(MappedPdu + "password=very geheim", "a word that is not NAME=VALUE")]
+    [InlineData(MappedPdu + "password=\"******\"", "password is masked or a placeholder")]
+    [InlineData(MappedPdu + "passwd=lrm://", "password is masked or a placeholder")]
+    [InlineData(MappedPdu + "community=XXXXXX", "community is masked or a placeholder")]
+    [InlineData(MappedPdu + "username=\"{{ user }}\"", "username is masked or a placeholder")]
+    [InlineData(MappedPdu + "pcmk_off_timeout=soon", "pcmk_off_timeout is not a valid duration")]
     [InlineData("primitive a stonith:external/ipmi params hostname=n1 ipaddr=10.0.9.1 passwd=/etc/pw passwd_method=file",
         "with passwd_method")]
     [InlineData("Cluster Name: web\nStonith Devices:\n Resource: pdu (class=stonith type=fence_apc)", "pcs cluster cib")]
     [InlineData("pcs stonith create pdu fence_apc password=geheim", "pcs cluster cib")]
     [InlineData("<pacemaker-result/>", "is not the root of a CIB")]
-    public async Task An_input_that_would_need_a_guess_is_refused(string pacemaker, string problem)
+    public async Task Ambiguous_or_invalid_input_is_rejected(string pacemaker, string problem)
     {
         var run = await ImportAsync(pacemaker);
 
@@ -114,9 +114,9 @@ public sealed class PacemakerFenceImportTests : IDisposable
     [InlineData("pcmk_delay_base=\"n1:30s;n2:0\"", "fencing: { delay: 30s }")]
     [InlineData("delay=61 pcmk_off_timeout=60", "fencing: { delay: 63s }")]
     [InlineData("\nproperty priority-fencing-delay=45", "fencing: { delay: 45s }")]
-    public async Task Timeouts_and_delays_are_carried_over(string settings, string expected)
+    public async Task Fencing_timeouts_and_delays_are_imported(string settings, string expected)
     {
-        var run = await ImportAsync(Mapped + settings);
+        var run = await ImportAsync(MappedPdu + settings);
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.Contains(expected, run.Output, StringComparison.Ordinal);
@@ -161,7 +161,7 @@ public sealed class PacemakerFenceImportTests : IDisposable
 
         var run = await ImportAsync(pacemaker);
 
-        Assert.Equal([Plug1, Plug2], Devices(run));
+        Assert.Equal([Plug1, Plug2], FenceDevicesPerNode(run));
         Assert.All(expected, part => Assert.Contains(part, run.Error, StringComparison.Ordinal));
         Assert.All(expected, part => Assert.Contains(part, run.Output, StringComparison.Ordinal));
         Assert.DoesNotContain("geheim", run.Output + run.Error, StringComparison.Ordinal);
@@ -170,22 +170,22 @@ public sealed class PacemakerFenceImportTests : IDisposable
     [Fact]
     public async Task Nodes_without_names_are_matched_by_id_and_not_by_their_generated_names()
     {
-        const string Nameless = "nodeid: 1\nring0_addr: 10.0.0.1\n}\nnode {\nnodeid: 2\nring0_addr: 10.0.0.2";
+        const string UnnamedNodes = "nodeid: 1\nring0_addr: 10.0.0.1\n}\nnode {\nnodeid: 2\nring0_addr: 10.0.0.2";
 
-        var run = await ImportAsync($"node 1: n2\nnode 2: n1\n{Mapped}", Nameless);
+        var run = await ImportAsync($"node 1: n2\nnode 2: n1\n{MappedPdu}", UnnamedNodes);
 
-        Assert.Equal([Plug2, Plug1], Devices(run));
+        Assert.Equal([Plug2, Plug1], FenceDevicesPerNode(run));
     }
 
     [Fact]
-    public async Task Every_secret_goes_into_a_file_and_the_daemon_accepts_the_result()
+    public async Task Secrets_are_written_to_separate_files_and_the_daemon_accepts_the_configuration()
     {
         const string Snmp = "primitive pdu stonith:fence_apc_snmp params ip=10.0.9.8 community=geheim snmp_priv_passwd=geheim2 "
             + "pcmk_host_map=\"n1:1;n2:2\" pcmk_off_timeout=60 delay=61 action=off";
 
-        var run = await ImportAsync(Snmp, Named, "--out", _scratch.Folder);
+        var run = await ImportAsync(Snmp, NamedNodes, "--out", _scratch.Folder);
         var setup = new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.Daemon }, Time = TimeProvider.System };
-        var check = await MbrRun.With(setup, "config", "check", _scratch["membership.yaml"]);
+        var check = await MbrRun.WithSetup(setup, "config", "check", _scratch["membership.yaml"]);
 
         Assert.True(check.ExitCode == 0, run.Error + check.Output + check.Error);
         var text = await File.ReadAllTextAsync(_scratch["membership.yaml"]);
@@ -197,10 +197,10 @@ public sealed class PacemakerFenceImportTests : IDisposable
     }
 
     [Fact]
-    public void A_parameter_that_the_installed_agent_lacks_is_listed_and_not_passed_on()
+    public void Parameter_unsupported_by_the_installed_agent_is_reported_and_not_imported()
     {
         var notes = new List<Import.ImportNote>();
-        var file = Import.Corosync.PacemakerFile.Read("crm", Mapped + "rechecks=5 inet4-only=1", notes);
+        var file = Import.Corosync.PacemakerFile.Read("crm", MappedPdu + "rechecks=5 inet4-only=1", notes);
         var cluster = new Import.ImportedConfiguration { Cluster = "c", Source = "", NewKeyReason = "", Quorum = [], Nodes = [new(1, "n1", [], 1)] };
         var agents = new Dictionary<string, IReadOnlySet<string>> { ["fence_apc"] = new HashSet<string> { "ip", "plug", "inet4_only" } };
 
@@ -213,9 +213,9 @@ public sealed class PacemakerFenceImportTests : IDisposable
     [Fact]
     public void Shuffled_statements_never_throw_and_never_show_a_secret()
     {
-        string[] words =
+        string[] fragments =
         [
-            "\n" + Mapped, "\n" + Pdu, Second, "\nprimitive b stonith:external/ipmi", "\nprimitive c @t",
+            "\n" + MappedPdu, "\n" + Pdu, SecondPdu, "\nprimitive b stonith:external/ipmi", "\nprimitive c @t",
             "\nrsc_template t stonith:fence_ipmilan", "\nfencing_topology", "\nnode", "\nproperty", "\nlocation l pdu", "\nclone k",
             "\ngroup", "pdu", "pdu,pdu2", "n1:", "n2", "1:", "-inf:", "pattern:", "attr:", "params", "meta", "op", "rule", "port=n1",
             "port=", "password=geheim", "pcmk_host_list=n1", "pcmk_host_map=:;=", "pcmk_host_argument=none", "delay=9999999h",
@@ -232,7 +232,7 @@ public sealed class PacemakerFenceImportTests : IDisposable
         };
         for (var round = 0; round < 5000; round++)
         {
-            var (text, notes) = (string.Join(' ', random.GetItems(words, random.Next(1, 12))), new List<Import.ImportNote>());
+            var (text, notes) = (string.Join(' ', random.GetItems(fragments, random.Next(1, 12))), new List<Import.ImportNote>());
 
             var imported = Import.Corosync.PacemakerFencingImport.AddTo(cluster, Import.Corosync.PacemakerFile.Read("crm", text, notes), notes);
 
@@ -240,17 +240,17 @@ public sealed class PacemakerFenceImportTests : IDisposable
         }
     }
 
-    private async Task<MbrRun> ImportAsync(string pacemaker, string nodes = Named, params string[] more)
+    private async Task<MbrRun> ImportAsync(string pacemaker, string nodes = NamedNodes, params string[] extraArguments)
     {
         await File.WriteAllTextAsync(_scratch["corosync.conf"],
             $"totem {{\ncluster_name: web\n}}\nnodelist {{\nnode {{\n{nodes}\n}}\n}}\n");
         await File.WriteAllTextAsync(_scratch["pacemaker"], pacemaker);
         var setup = new MbrSetup(new FakeConnector()) { Time = TimeProvider.System };
-        return await MbrRun.With(setup, ["config", "import", _scratch["corosync.conf"], _scratch["pacemaker"], .. more]);
+        return await MbrRun.WithSetup(setup, ["config", "import", _scratch["corosync.conf"], _scratch["pacemaker"], .. extraArguments]);
     }
 
     // Returns the fencing levels of each node in the imported configuration, without the outer brackets.
-    private static List<string> Devices(MbrRun run) =>
+    private static List<string> FenceDevicesPerNode(MbrRun run) =>
     [
         .. run.Output.Split('\n').Where(static line => line.StartsWith("  - { name:", StringComparison.Ordinal))
             .Select(static line => line.Split("fence: [") is [_, var levels] ? levels[..^"] }".Length] : ""),

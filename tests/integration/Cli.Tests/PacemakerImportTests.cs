@@ -25,7 +25,7 @@ public sealed class PacemakerImportTests : IDisposable
 
         """;
 
-    private const string Xml = """
+    private const string CibXml = """
         <cib><configuration>
           <crm_config><cluster_property_set id="o"><nvpair id="e" name="stonith-enabled" value="true"/></cluster_property_set></crm_config>
           <resources>
@@ -45,7 +45,7 @@ public sealed class PacemakerImportTests : IDisposable
         </configuration></cib>
         """;
 
-    private const string Commands = """
+    private const string CrmCommands = """
         node 1: n1
         primitive board stonith:fence_ipmilan \
                 params pcmk_host_list=n1 ip=10.0.9.1 password="geheim" pcmk_delay_base=5s \
@@ -62,24 +62,24 @@ public sealed class PacemakerImportTests : IDisposable
 
     public void Dispose() => _scratch.Dispose();
 
-    private async Task<MbrRun> ImportAsync(string pacemaker, params string[] more)
+    private async Task<MbrRun> ImportAsync(string pacemaker, params string[] extraArguments)
     {
         await File.WriteAllTextAsync(_scratch["corosync.conf"], Corosync);
         await File.WriteAllTextAsync(_scratch["pacemaker"], pacemaker);
-        return await MbrRun.With(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System, Machine = LocalHost.Unknown }, ["config", "import", _scratch["corosync.conf"], _scratch["pacemaker"], .. more]);
+        return await MbrRun.WithSetup(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System, Host = LocalHost.Unknown }, ["config", "import", _scratch["corosync.conf"], _scratch["pacemaker"], .. extraArguments]);
     }
 
     [Theory]
-    [InlineData(Xml)]
-    [InlineData(Commands)]
-    public async Task Levels_plugs_and_passwords_are_taken_over(string pacemaker)
+    [InlineData(CibXml)]
+    [InlineData(CrmCommands)]
+    public async Task Fencing_levels_plugs_and_passwords_are_imported(string pacemaker)
     {
         var run = await ImportAsync(pacemaker, "--out", _scratch.Folder);
 
         Assert.True(run.ExitCode == 0, run.Error);
         var text = await File.ReadAllTextAsync(_scratch["membership.yaml"]);
-        const string Supplies = "{ agent: \"fence_apc\", ipaddr: \"10.0.9.8\", plug: \"3\", secret_file: \"fence-1.secret\" }, { agent: \"fence_apc\", ipaddr: \"10.0.9.9\", plug: \"3\", secret_file: \"fence-1.secret\" }";
-        Assert.Contains($"id: 1, links: [\"10.0.0.1:5405\"], fence: [{{ agent: \"fence_ipmilan\", ip: \"10.0.9.1\", secret_file: \"fence-1.secret\" }}, [{Supplies}]] }}", text, StringComparison.Ordinal);
+        const string RedundantPdus = "{ agent: \"fence_apc\", ipaddr: \"10.0.9.8\", plug: \"3\", secret_file: \"fence-1.secret\" }, { agent: \"fence_apc\", ipaddr: \"10.0.9.9\", plug: \"3\", secret_file: \"fence-1.secret\" }";
+        Assert.Contains($"id: 1, links: [\"10.0.0.1:5405\"], fence: [{{ agent: \"fence_ipmilan\", ip: \"10.0.9.1\", secret_file: \"fence-1.secret\" }}, [{RedundantPdus}]] }}", text, StringComparison.Ordinal);
         Assert.Contains("id: 2, links: [\"10.0.0.2:5405\"], fence: [{ agent: \"fence_apc\", ipaddr: \"10.0.9.8\", plug: \"4\"", text, StringComparison.Ordinal);
         Assert.Equal(("geheim\n", NewFile.SecretMode), (await File.ReadAllTextAsync(_scratch["fence-1.secret"]), File.GetUnixFileMode(_scratch["fence-1.secret"])));
         Assert.Contains("stonith:fence_scsi disks: not imported, because it does not guarantee that the node is powered off: it only revokes disk access", run.Error, StringComparison.Ordinal);
@@ -94,6 +94,6 @@ public sealed class PacemakerImportTests : IDisposable
     [InlineData("primitive a stonith:fence_apc params ip=10.0.9.2\nfencing_topology n7: a", "the level matches no node in corosync.conf by name")]
     [InlineData("primitive db ocf:heartbeat:pgsql", "the Pacemaker configuration has no stonith resource")]
     [InlineData("<cib><configuration>", "the file is not a complete, well-formed cib.xml")]
-    public async Task What_has_no_counterpart_is_told(string pacemaker, string expected) =>
+    public async Task Unsupported_or_incomplete_Pacemaker_input_is_reported(string pacemaker, string expected) =>
         Assert.Contains(expected, (await ImportAsync(pacemaker)).Error, StringComparison.Ordinal);
 }

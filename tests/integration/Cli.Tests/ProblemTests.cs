@@ -7,15 +7,15 @@ namespace Membership.Cli.Tests;
 /// <summary>Tests how <c>mbr</c> presents the daemon's problem list to operators and scripts.</summary>
 public sealed class ProblemTests
 {
-    private static Task<MbrRun> Run(GetStatusResponse status, params string[] arguments) => MbrRun.Of(FakeConnector.To(new FakeDaemon { Status = status }), arguments);
+    private static Task<MbrRun> Run(GetStatusResponse status, params string[] arguments) => MbrRun.WithDaemons(FakeConnector.To(new FakeDaemon { Status = status }), arguments);
 
     private static Task<MbrRun> Run(GetStatusResponse status, Terminal terminal, params string[] arguments) =>
-        MbrRun.With(new MbrSetup(FakeConnector.To(new FakeDaemon { Status = status })) { Terminal = terminal }, arguments);
+        MbrRun.WithSetup(new MbrSetup(FakeConnector.To(new FakeDaemon { Status = status })) { Terminal = terminal }, arguments);
 
     private static Problem Problem(int number) => new() { Id = $"node-lost:n{number}", SinceMs = 1000, Level = ProblemLevel.Warning, About = $"n{number}", Text = $"n{number} is gone." };
 
     [Fact]
-    public async Task List_has_the_id_of_each_and_status_the_same_words()
+    public async Task Problem_list_shows_each_problem_with_its_id_and_next_step()
     {
         var run = await Run(Clusters.Degraded(), "problem", "list");
 
@@ -31,7 +31,7 @@ public sealed class ProblemTests
     }
 
     [Fact]
-    public async Task Json_has_every_field_in_list_and_status_alike()
+    public async Task Problem_list_and_status_print_the_same_problem_fields_in_JSON()
     {
         var list = await Run(Clusters.Degraded(), "problem", "list", "--json");
         var status = await Run(Clusters.Degraded(), "status", "--json");
@@ -44,7 +44,7 @@ public sealed class ProblemTests
     }
 
     [Fact]
-    public async Task Hidden_problems_are_one_line_with_the_time_at_which_they_count_again()
+    public async Task Hidden_problems_share_one_line_that_shows_until_when_they_are_hidden()
     {
         var status = Clusters.Degraded();
         status.Problems[0].HiddenMs = 2 * 3600_000;
@@ -59,7 +59,7 @@ public sealed class ProblemTests
     }
 
     [Fact]
-    public async Task What_is_only_worth_knowing_takes_one_line_of_the_screen()
+    public async Task Note_takes_one_line_in_status_and_shows_its_next_step_in_problem_list()
     {
         var status = Clusters.Healthy();
         status.Problems.Add(new Problem { Id = "stalls:n1", Level = ProblemLevel.Note, Text = "n1 was busy.", Next = "Look for load." });
@@ -69,7 +69,7 @@ public sealed class ProblemTests
     }
 
     [Fact]
-    public async Task Many_problems_leave_the_nodes_in_sight()
+    public async Task Status_truncates_a_long_problem_list_to_keep_the_node_table_visible()
     {
         var status = Clusters.Healthy();
         status.Problems.Add(Enumerable.Range(1, 9).Select(Problem));
@@ -82,7 +82,7 @@ public sealed class ProblemTests
     }
 
     [Fact]
-    public async Task Command_that_does_not_fit_is_whole_on_the_line_below()
+    public async Task Suggested_command_that_does_not_fit_moves_unbroken_to_the_next_line()
     {
         var run = await Run(Clusters.Degraded(), Terminal.Plain with { Width = 45 }, "status");
 
@@ -99,15 +99,15 @@ public sealed class ProblemTests
     }
 
     [Fact]
-    public async Task Why_tells_what_is_wrong_with_the_service_and_nothing_of_a_cluster_of_the_same_name()
+    public async Task Why_shows_resource_problems_but_not_those_of_a_cluster_with_the_same_name()
     {
         var status = Clusters.NoQuorum();
         status.Problems.Add(new Problem { Id = "resource-elsewhere:web", About = "web", Level = ProblemLevel.Critical, Text = "Another machine answers for web." });
         var resources = new ResourceTable { Resources = { new ResourceStatus { Name = "web", Type = "ip", State = ResourceState.Running, Owner = 1 } }, Nodes = { new ResourceNode { Node = 1, Name = "n1" } }, Quorate = true };
         var daemon = new FakeDaemon { Status = status, Resources = resources, Explanation = new ExplainResourceResponse { Resource = resources.Resources[0] } };
 
-        var run = await MbrRun.Of(FakeConnector.To(daemon), "why", "web");
-        var json = await MbrRun.Of(FakeConnector.To(daemon), "why", "web", "--json");
+        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "why", "web");
+        var json = await MbrRun.WithDaemons(FakeConnector.To(daemon), "why", "web", "--json");
 
         Assert.EndsWith(" ✖ Another machine answers for web.\n", run.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("may not act", run.Output, StringComparison.Ordinal);
@@ -115,12 +115,12 @@ public sealed class ProblemTests
     }
 
     [Fact]
-    public async Task Hide_and_show_tell_the_cluster()
+    public async Task Hide_and_show_send_the_hide_duration_to_the_daemon()
     {
         var daemon = new FakeDaemon { Status = Clusters.Degraded() };
-        var hidden = await MbrRun.Of(FakeConnector.To(daemon), "problem", "hide", "node-lost:n3", "--for", "2h");
-        var json = await MbrRun.Of(FakeConnector.To(daemon), "problem", "hide", "node-lost:n3", "--json");
-        var shown = await MbrRun.Of(FakeConnector.To(daemon), "problem", "show", "node-lost:n3");
+        var hidden = await MbrRun.WithDaemons(FakeConnector.To(daemon), "problem", "hide", "node-lost:n3", "--for", "2h");
+        var json = await MbrRun.WithDaemons(FakeConnector.To(daemon), "problem", "hide", "node-lost:n3", "--json");
+        var shown = await MbrRun.WithDaemons(FakeConnector.To(daemon), "problem", "show", "node-lost:n3");
 
         Assert.Equal("node-lost:n3 is hidden until 14:03 (undo with mbr problem show node-lost:n3)\n", hidden.Output);
         Assert.Equal(8 * 3600_000, json.Json.GetProperty("hidden_ms").GetInt64());
@@ -129,18 +129,18 @@ public sealed class ProblemTests
     }
 
     [Fact]
-    public async Task Problem_that_there_is_not_is_exit_4_and_a_wrong_time_64()
+    public async Task Hiding_an_unknown_problem_exits_4_and_an_invalid_duration_exits_64()
     {
         var missing = await Run(Clusters.Degraded(), "problem", "hide", "node-lost:n9\e[2J");
-        var forever = await Run(Clusters.Degraded(), "problem", "hide", "node-lost:n3", "--for", "9999h");
-        var never = await Run(Clusters.Degraded(), "problem", "hide", "node-lost:n3", "--for", "-1s");
+        var tooLong = await Run(Clusters.Degraded(), "problem", "hide", "node-lost:n3", "--for", "9999h");
+        var negative = await Run(Clusters.Degraded(), "problem", "hide", "node-lost:n3", "--for", "-1s");
 
-        Assert.Equal((4, 64, 64), (missing.ExitCode, forever.ExitCode, never.ExitCode));
+        Assert.Equal((4, 64, 64), (missing.ExitCode, tooLong.ExitCode, negative.ExitCode));
         Assert.DoesNotContain('\e', missing.Error);
     }
 
     [Fact]
-    public async Task Older_daemon_without_a_list_is_taken_at_its_word()
+    public async Task Problems_are_derived_from_the_status_of_an_older_daemon_without_a_problem_list()
     {
         var status = Clusters.Degraded();
         status.Problems.Clear();
@@ -161,19 +161,19 @@ public sealed class ProblemTests
     [InlineData("", 7, "PROBLEMS WARNING - n3 was stopped and left the cluster. Link B between n2 and n4 is down. / ")]
     [InlineData("--warn 3", 0, "PROBLEMS OK")]
     [InlineData("--crit 2", 2, "PROBLEMS CRITICAL")]
-    public async Task Check_says_what_status_says(string more, int exitCode, string expected)
+    public async Task Check_problems_reports_the_status_problems_and_applies_the_thresholds(string options, int exitCode, string expected)
     {
         var status = Clusters.Degraded();
         status.Problems.Add(new Problem { Id = "upgrade:web", Level = ProblemLevel.Note, Text = "worth knowing" });
 
-        var run = await Run(status, ["check", "problems", .. more.Split(' ', StringSplitOptions.RemoveEmptyEntries)]);
+        var run = await Run(status, ["check", "problems", .. options.Split(' ', StringSplitOptions.RemoveEmptyEntries)]);
 
         Assert.Equal(exitCode, run.ExitCode);
         Assert.StartsWith(expected.Replace(" / ", " | ", StringComparison.Ordinal), run.Output, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Check_is_critical_by_one_that_is_and_leaves_out_what_is_hidden()
+    public async Task Check_problems_is_critical_for_a_critical_problem_unless_it_is_hidden()
     {
         var minority = await Run(Clusters.NoQuorum(), "check", "problems");
         var status = Clusters.NoQuorum();
@@ -185,19 +185,19 @@ public sealed class ProblemTests
     }
 
     [Fact]
-    public async Task Watch_has_a_line_for_what_comes_and_goes_and_json_the_views_alone()
+    public async Task Watch_prints_problems_between_views_and_its_count_limit_applies_to_views()
     {
         var daemon = new FakeDaemon { Status = Clusters.Degraded(), Views = { Clusters.View(1, [1, 2]), Clusters.View(2, [1]) }, StreamsEnd = true };
 
-        var run = await MbrRun.Of(FakeConnector.To(daemon), "watch", "--count", "2");
-        var one = await MbrRun.Of(FakeConnector.To(daemon), "watch", "--count", "1");
+        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "watch", "--count", "2");
+        var one = await MbrRun.WithDaemons(FakeConnector.To(daemon), "watch", "--count", "1");
 
         Assert.Equal(["view", "problem:", "problem:", "view"], run.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => line.Split(' ')[2]));
         Assert.Single(one.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries));
     }
 
     [Fact]
-    public void What_is_over_is_told_once()
+    public void Resolved_problem_is_reported_once()
     {
         var (changes, status) = (new ProblemChangeTracker(), Clusters.Degraded());
         changes.Update(ProblemList.FromStatus(status));
@@ -211,10 +211,10 @@ public sealed class ProblemTests
     [Theory]
     [InlineData("gone\e[2J\e]0;x\a | up=9\r\n ● HEALTHY")]
     [InlineData("\u202egone\u0000\u009b2J")]
-    public async Task What_programs_say_stays_text(string said)
+    public async Task Control_characters_in_problem_text_are_escaped_on_screen_and_preserved_in_JSON(string hostileText)
     {
         var status = Clusters.Degraded();
-        (status.Problems[0].Id, status.Problems[0].Text, status.Problems[0].Next, status.Problems[0].Command, status.Problems[0].On, status.NextFailure) = (said, said, said, said, said, said);
+        (status.Problems[0].Id, status.Problems[0].Text, status.Problems[0].Next, status.Problems[0].Command, status.Problems[0].On, status.NextFailure) = (hostileText, hostileText, hostileText, hostileText, hostileText, hostileText);
         status.Problems[1].Text = new string('x', 100_000);
 
         foreach (var command in (string[])["status", "problem list"])
@@ -225,7 +225,7 @@ public sealed class ProblemTests
             Assert.DoesNotContain(run.Output, static character => (char.IsControl(character) && character != '\n') || character == '\u202e');
             Assert.DoesNotContain("\n ● HEALTHY", run.Output, StringComparison.Ordinal);
             Assert.Single(json.Output.TrimEnd().Split('\n'));
-            Assert.Equal(said, json.Json.GetProperty("problems")[0].GetProperty("text").GetString());
+            Assert.Equal(hostileText, json.Json.GetProperty("problems")[0].GetProperty("text").GetString());
         }
     }
 }

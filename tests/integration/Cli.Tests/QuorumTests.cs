@@ -7,7 +7,7 @@ namespace Membership.Cli.Tests;
 /// <summary>Tests the <c>mbr quorum</c> commands, which show the quorum state and change votes, and <c>mbr node stop</c>.</summary>
 public sealed class QuorumTests
 {
-    private static Quorum Verdict(bool quorate, ulong revision = 1) => new()
+    private static Quorum QuorumState(bool quorate, ulong revision = 1) => new()
     {
         Quorate = quorate,
         Votes = quorate ? 2UL : 1UL,
@@ -27,19 +27,19 @@ public sealed class QuorumTests
         TNs = 5,
     };
 
-    private static FakeDaemon Daemon(params Quorum[] verdicts)
+    private static FakeDaemon CreateDaemon(params Quorum[] quorumStates)
     {
         var daemon = new FakeDaemon { Status = Clusters.Healthy() };
-        daemon.Verdicts.AddRange(verdicts);
+        daemon.QuorumStates.AddRange(quorumStates);
         return daemon;
     }
 
-    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) => MbrRun.Of(FakeConnector.To(daemon), arguments);
+    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) => MbrRun.WithDaemons(FakeConnector.To(daemon), arguments);
 
     [Fact]
-    public async Task Status_says_who_is_there_and_why_that_suffices()
+    public async Task Quorum_status_shows_the_nodes_present_and_the_reason_for_quorum()
     {
-        var run = await Run(Daemon(Verdict(true)), "quorum", "status");
+        var run = await Run(CreateDaemon(QuorumState(true)), "quorum", "status");
 
         Assert.Equal(0, run.ExitCode);
         Assert.Equal("""
@@ -58,13 +58,13 @@ public sealed class QuorumTests
     [InlineData(2100, 0, "exclusive: no node outside this view can act for another 2.1s, renewed while the ring is running")]
     [InlineData(2100, 1300, "not exclusive for another 1.3s: members of an earlier view may still hold a lease")]
     [InlineData(0, 0, "not exclusive: this daemon's lease has expired, so the other nodes may have continued without it")]
-    public async Task Status_says_whether_nobody_else_may_act(long forMs, long inMs, string expected)
+    public async Task Quorum_status_shows_whether_the_lease_is_exclusive(long forMs, long inMs, string expected)
     {
-        var verdict = Verdict(true);
-        (verdict.QuorateUntilNs, verdict.ExclusiveFromNs, verdict.QuorateForMs, verdict.ExclusiveInMs) = (9, 8, forMs, inMs);
+        var quorum = QuorumState(true);
+        (quorum.QuorateUntilNs, quorum.ExclusiveFromNs, quorum.QuorateForMs, quorum.ExclusiveInMs) = (9, 8, forMs, inMs);
 
-        var run = await Run(Daemon(verdict), "quorum", "status");
-        var json = await Run(Daemon(verdict), "quorum", "status", "--json");
+        var run = await Run(CreateDaemon(quorum), "quorum", "status");
+        var json = await Run(CreateDaemon(quorum), "quorum", "status", "--json");
 
         Assert.Contains($"\n │ {expected}\n", run.Output, StringComparison.Ordinal);
         Assert.Equal(forMs, json.Json.GetProperty("quorate_for_ms").GetInt64());
@@ -72,25 +72,25 @@ public sealed class QuorumTests
     }
 
     [Fact]
-    public async Task One_of_two_nodes_alone_is_told_that_the_other_may_be_quorate_too()
+    public async Task Quorum_status_reports_never_exclusive_in_two_node_mode_without_lease_times()
     {
-        var verdict = Verdict(true);
-        verdict.Flags.Add("two-node");
+        var quorum = QuorumState(true);
+        quorum.Flags.Add("two-node");
 
-        var run = await Run(Daemon(verdict), "quorum", "status");
+        var run = await Run(CreateDaemon(quorum), "quorum", "status");
 
         Assert.Contains("never exclusive", run.Output, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Status_without_quorum_exits_2_and_says_what_to_do()
+    public async Task Quorum_status_without_quorum_exits_2_and_suggests_next_steps()
     {
-        var verdict = Verdict(false);
-        verdict.Flags.Add("waiting-for-all");
-        verdict.Synchronizing = true;
-        verdict.Witness = new WitnessState { Address = "192.0.2.9:5403", Algorithm = "ffsplit", Votes = 1, Reason = "connection refused" };
+        var quorum = QuorumState(false);
+        quorum.Flags.Add("waiting-for-all");
+        quorum.Synchronizing = true;
+        quorum.Witness = new WitnessState { Address = "192.0.2.9:5403", Algorithm = "ffsplit", Votes = 1, Reason = "connection refused" };
 
-        var run = await Run(Daemon(verdict), "quorum", "status");
+        var run = await Run(CreateDaemon(quorum), "quorum", "status");
 
         Assert.Equal(2, run.ExitCode);
         Assert.StartsWith("""
@@ -105,13 +105,13 @@ public sealed class QuorumTests
     }
 
     [Fact]
-    public async Task Json_has_every_field_in_snake_case()
+    public async Task Quorum_status_JSON_has_every_field_in_snake_case()
     {
-        var verdict = Verdict(false);
-        verdict.Flags.Add("two-node");
-        verdict.Witness = new WitnessState { Address = "w:1", Algorithm = "lms", Votes = 2, Connected = true, Granted = true, Epoch = 3, LeaseMs = 900, Reason = "granted" };
+        var quorum = QuorumState(false);
+        quorum.Flags.Add("two-node");
+        quorum.Witness = new WitnessState { Address = "w:1", Algorithm = "lms", Votes = 2, Connected = true, Granted = true, Epoch = 3, LeaseMs = 900, Reason = "granted" };
 
-        var run = await Run(Daemon(verdict), "quorum", "status", "--json");
+        var run = await Run(CreateDaemon(quorum), "quorum", "status", "--json");
 
         Assert.Equal(2, run.ExitCode);
         Assert.Equal(
@@ -122,13 +122,13 @@ public sealed class QuorumTests
     }
 
     [Fact]
-    public async Task Before_the_first_view_there_is_none_and_no_witness_without_one()
+    public async Task View_and_witness_are_null_before_the_first_view_and_without_a_witness()
     {
-        var verdict = Verdict(false);
-        verdict.View = null;
+        var quorum = QuorumState(false);
+        quorum.View = null;
 
-        var text = await Run(Daemon(verdict), "quorum", "status");
-        var run = await Run(Daemon(verdict), "quorum", "status", "--json");
+        var text = await Run(CreateDaemon(quorum), "quorum", "status");
+        var run = await Run(CreateDaemon(quorum), "quorum", "status", "--json");
 
         Assert.Contains("no view yet", text.Output, StringComparison.Ordinal);
         Assert.Equal(JsonValueKind.Null, run.Json.GetProperty("view").ValueKind);
@@ -136,22 +136,22 @@ public sealed class QuorumTests
     }
 
     [Fact]
-    public async Task Watch_writes_each_verdict_and_exits_by_the_last_one()
+    public async Task Quorum_watch_prints_each_state_and_its_exit_code_reflects_the_last_state()
     {
-        var lost = await Run(Daemon(Verdict(true), Verdict(false, 2)), "quorum", "watch", "--count", "2", "--json");
-        var kept = await Run(Daemon(Verdict(false), Verdict(true, 2)), "quorum", "watch", "--count", "2");
+        var lost = await Run(CreateDaemon(QuorumState(true), QuorumState(false, 2)), "quorum", "watch", "--count", "2", "--json");
+        var regained = await Run(CreateDaemon(QuorumState(false), QuorumState(true, 2)), "quorum", "watch", "--count", "2");
 
-        Assert.Equal((2, 0), (lost.ExitCode, kept.ExitCode));
+        Assert.Equal((2, 0), (lost.ExitCode, regained.ExitCode));
         Assert.Equal([true, false], lost.JsonLines.Select(static line => line.GetProperty("quorate").GetBoolean()));
         Assert.All(lost.JsonLines, static line => Assert.Equal("quorum", line.GetProperty("event").GetString()));
-        Assert.EndsWith("12:03:07.000  QUORATE 2/3 votes (need 2): 2 of 3 votes, need 2; n3 is missing\n", kept.Output, StringComparison.Ordinal);
+        Assert.EndsWith("12:03:07.000  QUORATE 2/3 votes (need 2): 2 of 3 votes, need 2; n3 is missing\n", regained.Output, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Watch_ends_with_the_operator_or_with_an_error_when_the_daemon_ends_it()
+    public async Task Quorum_watch_exits_0_on_interrupt_and_fails_if_the_daemon_ends_the_stream()
     {
-        var interrupted = await MbrRun.With(new MbrSetup(FakeConnector.To(Daemon(Verdict(true)))) { InterruptAfterLines = 1 }, "quorum", "watch");
-        var ended = Daemon(Verdict(true));
+        var interrupted = await MbrRun.WithSetup(new MbrSetup(FakeConnector.To(CreateDaemon(QuorumState(true)))) { InterruptAfterLines = 1 }, "quorum", "watch");
+        var ended = CreateDaemon(QuorumState(true));
         ended.StreamsEnd = true;
 
         Assert.Equal(0, interrupted.ExitCode);
@@ -161,9 +161,9 @@ public sealed class QuorumTests
     [Theory]
     [InlineData("n2")]
     [InlineData("2")]
-    public async Task Votes_are_set_by_name_or_id(string node)
+    public async Task Set_votes_accepts_a_node_name_or_id(string node)
     {
-        var daemon = Daemon(Verdict(true));
+        var daemon = CreateDaemon(QuorumState(true));
 
         var run = await Run(daemon, "quorum", "set-votes", node, "3", "--json");
 
@@ -173,9 +173,9 @@ public sealed class QuorumTests
     }
 
     [Fact]
-    public async Task An_unknown_node_is_exit_4_and_changes_nothing()
+    public async Task Set_votes_for_an_unknown_node_exits_4_and_changes_nothing()
     {
-        var daemon = Daemon(Verdict(true));
+        var daemon = CreateDaemon(QuorumState(true));
 
         var run = await Run(daemon, "quorum", "set-votes", "n\e9", "3");
 
@@ -185,9 +185,9 @@ public sealed class QuorumTests
     }
 
     [Fact]
-    public async Task Expected_votes_are_set_and_waiting_is_ended()
+    public async Task Set_expected_and_cancel_wait_for_all_send_their_requests()
     {
-        var daemon = Daemon(Verdict(true));
+        var daemon = CreateDaemon(QuorumState(true));
 
         var expected = await Run(daemon, "quorum", "set-expected", "5");
         var cancelled = await Run(daemon, "quorum", "cancel-wait-for-all", "--json");
@@ -206,9 +206,9 @@ public sealed class QuorumTests
     [InlineData("quorum set-votes n1")]
     [InlineData("quorum watch --count -1")]
     [InlineData("node stop --wait soon")]
-    public async Task A_wrong_value_is_exit_64_and_changes_nothing(string line)
+    public async Task Invalid_argument_exits_64_and_changes_nothing(string line)
     {
-        var daemon = Daemon(Verdict(true));
+        var daemon = CreateDaemon(QuorumState(true));
 
         Assert.Equal(64, (await Run(daemon, line.Split(' '))).ExitCode);
         Assert.Empty(daemon.Requests);
@@ -225,31 +225,31 @@ public sealed class QuorumTests
     [InlineData("group watch g --json")]
     [InlineData("group send g --count 1")]
     [InlineData("node stop")]
-    public async Task A_missing_a_refusing_and_a_silent_daemon_have_their_exit_codes(string line)
+    public async Task Missing_daemon_exits_3_permission_denied_exits_5_and_timeout_exits_6(string line)
     {
         var arguments = line.Split(' ');
-        var refusing = Daemon();
+        var refusing = CreateDaemon();
         refusing.Failure = FakeDaemon.Error(StatusCode.PermissionDenied, "you have the role read, admin is needed");
 
-        var missing = await MbrRun.Of(new FakeConnector(), arguments);
+        var missing = await MbrRun.WithDaemons(new FakeConnector(), arguments);
         var refused = await Run(refusing, arguments);
-        var silent = await MbrRun.Of(new SilentConnector(), [.. arguments, "--timeout", "50ms"]);
+        var silent = await MbrRun.WithDaemons(new UnresponsiveConnector(), [.. arguments, "--timeout", "50ms"]);
 
         Assert.Equal((3, 5, 6), (missing.ExitCode, refused.ExitCode, silent.ExitCode));
         Assert.Contains("MB1206", silent.Error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_hostile_verdict_cannot_drive_the_terminal()
+    public async Task Control_characters_in_the_quorum_state_are_escaped()
     {
-        var verdict = Verdict(false);
-        verdict.Reason = verdict.Mode = verdict.Members[0].Name = "a\e[2J\u202eb\n";
-        verdict.Flags.Add("c\e[2J");
-        verdict.Witness = new WitnessState { Address = "d\e[2J", Reason = "e\r" };
+        var quorum = QuorumState(false);
+        quorum.Reason = quorum.Mode = quorum.Members[0].Name = "a\e[2J\u202eb\n";
+        quorum.Flags.Add("c\e[2J");
+        quorum.Witness = new WitnessState { Address = "d\e[2J", Reason = "e\r" };
 
         foreach (var line in (string[])["quorum status", "quorum watch --count 1", "quorum status --json"])
         {
-            var run = await Run(Daemon(verdict), line.Split(' '));
+            var run = await Run(CreateDaemon(quorum), line.Split(' '));
 
             Assert.DoesNotContain(run.Output, static character => (char.IsControl(character) && character != '\n'));
             Assert.Contains("a\\", run.Output, StringComparison.Ordinal);
@@ -257,9 +257,9 @@ public sealed class QuorumTests
     }
 
     [Fact]
-    public async Task Node_stop_waits_until_nobody_answers_there_any_more()
+    public async Task Node_stop_waits_until_the_daemon_is_unreachable()
     {
-        var daemon = Daemon();
+        var daemon = CreateDaemon();
         daemon.Status!.NodeName = "n2";
         daemon.OnLeave = () => daemon.Failure = FakeDaemon.Error(StatusCode.Unavailable, "gone");
 
@@ -271,25 +271,25 @@ public sealed class QuorumTests
     }
 
     [Fact]
-    public async Task Node_stop_of_another_node_waits_until_the_view_is_without_it()
+    public async Task Node_stop_of_a_remote_node_waits_until_it_has_left_the_view()
     {
-        var here = Daemon();
-        here.Views.AddRange([Clusters.View(1, [1, 2, 3]), Clusters.View(2, [1, 2], transitional: true, left: [3]), Clusters.View(3, [1, 2])]);
-        var there = Daemon();
-        (there.Status!.Node, there.Status.NodeName) = (3, "n3");
-        there.OnLeave = () => there.Failure = FakeDaemon.Error(StatusCode.Unavailable, "gone");
+        var local = CreateDaemon();
+        local.Views.AddRange([Clusters.View(1, [1, 2, 3]), Clusters.View(2, [1, 2], transitional: true, left: [3]), Clusters.View(3, [1, 2])]);
+        var remote = CreateDaemon();
+        (remote.Status!.Node, remote.Status.NodeName) = (3, "n3");
+        remote.OnLeave = () => remote.Failure = FakeDaemon.Error(StatusCode.Unavailable, "gone");
 
-        var run = await MbrRun.Of(FakeConnector.To(here).Add("/n3.sock", there), "node", "stop", "n3", "--at", "/n3.sock");
+        var run = await MbrRun.WithDaemons(FakeConnector.To(local).Add("/n3.sock", remote), "node", "stop", "n3", "--at", "/n3.sock");
 
         Assert.Equal("n3 has left the cluster and its daemon has stopped\n", run.Output);
-        Assert.Empty(here.Requests);
-        Assert.Single(there.Requests);
+        Assert.Empty(local.Requests);
+        Assert.Single(remote.Requests);
     }
 
     [Fact]
-    public async Task Node_stop_refuses_another_node_than_the_one_asked()
+    public async Task Node_stop_fails_if_the_daemon_belongs_to_a_different_node()
     {
-        var daemon = Daemon();
+        var daemon = CreateDaemon();
 
         var run = await Run(daemon, "node", "stop", "n3");
 
@@ -299,16 +299,16 @@ public sealed class QuorumTests
     }
 
     [Fact]
-    public async Task Node_stop_of_a_daemon_that_stays_is_exit_6_and_a_restarted_one_is_gone()
+    public async Task Node_stop_exits_6_if_the_daemon_keeps_running_and_0_if_it_has_restarted()
     {
-        var stays = Daemon();
-        var restarts = Daemon();
+        var keepsRunning = CreateDaemon();
+        var restarts = CreateDaemon();
         restarts.OnLeave = () => restarts.Status = new GetStatusResponse(restarts.Status) { Boot = "another" };
 
-        var stayed = await MbrRun.With(new MbrSetup(FakeConnector.To(stays)) { Time = TimeProvider.System }, "node", "stop", "--wait", "50ms");
+        var timedOut = await MbrRun.WithSetup(new MbrSetup(FakeConnector.To(keepsRunning)) { Time = TimeProvider.System }, "node", "stop", "--wait", "50ms");
 
-        Assert.Equal(6, stayed.ExitCode);
-        Assert.Contains("MB1308 n2 was asked to leave the cluster but is still running after 50ms", stayed.Error, StringComparison.Ordinal);
+        Assert.Equal(6, timedOut.ExitCode);
+        Assert.Contains("MB1308 n2 was asked to leave the cluster but is still running after 50ms", timedOut.Error, StringComparison.Ordinal);
         Assert.Equal(0, (await Run(restarts, "node", "stop")).ExitCode);
     }
 }

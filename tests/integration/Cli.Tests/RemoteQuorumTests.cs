@@ -15,7 +15,7 @@ public sealed class RemoteQuorumTests : IDisposable
     public void Dispose() => _scratch.Dispose();
 
     [Fact]
-    public async Task A_fifth_is_taken_off_for_the_clock_of_another_machine()
+    public async Task Lease_times_of_a_remote_daemon_allow_for_20_percent_clock_drift()
     {
         var quorum = new Quorum { Quorate = true, QuorateUntilNs = 9, ExclusiveFromNs = 8, QuorateForMs = 2000 };
         await using var server = await ServeAsync(quorum);
@@ -33,28 +33,28 @@ public sealed class RemoteQuorumTests : IDisposable
 
     private async Task<GrpcServer> ServeAsync(Quorum quorum)
     {
-        await CertificateAsync("init");
-        await CertificateAsync("issue", "n1", "--node", "--san", "127.0.0.1");
-        await CertificateAsync("issue", "me");
-        var listener = new TlsListener(new IPEndPoint(IPAddress.Loopback, 0), TlsCredentials.Load(Files("n1")));
-        return await new FakeDaemon { Verdicts = { quorum } }.ServeAsync(new GrpcServerSettings { Tls = listener });
+        await RunCaCommandAsync("init");
+        await RunCaCommandAsync("issue", "n1", "--node", "--san", "127.0.0.1");
+        await RunCaCommandAsync("issue", "me");
+        var listener = new TlsListener(new IPEndPoint(IPAddress.Loopback, 0), TlsCredentials.Load(TlsFilesFor("n1")));
+        return await new FakeDaemon { QuorumStates = { quorum } }.ServeAsync(new GrpcServerSettings { Tls = listener });
     }
 
-    private async Task CertificateAsync(params string[] arguments)
+    private async Task RunCaCommandAsync(params string[] arguments)
     {
-        var run = await MbrRun.With(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System }, ["ca", .. arguments, "--dir", _scratch["pki"]]);
+        var run = await MbrRun.WithSetup(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System }, ["ca", .. arguments, "--dir", _scratch["pki"]]);
         Assert.Equal("", run.Error);
     }
 
     private Task<MbrRun> RunAsync(string address, params string[] arguments)
     {
-        var files = Files("me");
+        var files = TlsFilesFor("me");
         var port = address[address.LastIndexOf(':')..].TrimEnd('/');
-        return MbrRun.Of(
+        return MbrRun.WithDaemons(
             new DaemonConnector(static _ => null),
             [.. arguments, "--timeout", "30s", "--socket", $"https://127.0.0.1{port}", "--tls-ca", files.Authorities, "--tls-cert", files.Certificate, "--tls-key", files.Key]);
     }
 
-    private TlsFiles Files(string name) =>
+    private TlsFiles TlsFilesFor(string name) =>
         new() { Authorities = _scratch["pki/ca.pem"], Certificate = _scratch[$"pki/{name}.pem"], Key = _scratch[$"pki/{name}.key"] };
 }

@@ -8,7 +8,7 @@ namespace Membership.Cli.Tests;
 public sealed class ResourceTests
 {
     /// <summary>Creates a fake daemon on which web-ip runs on n1, db is blocked by the lost node n3, and n2 is in standby.</summary>
-    private static FakeDaemon Daemon() => new()
+    private static FakeDaemon CreateDaemon() => new()
     {
         Status = Clusters.Healthy(),
         Resources = new ResourceTable
@@ -37,20 +37,20 @@ public sealed class ResourceTests
     };
 
     /// <summary>Creates a fake daemon that moves web-ip to the requested node in three steps: stopping, starting and running.</summary>
-    private static FakeDaemon Moving()
+    private static FakeDaemon CreateMovingDaemon()
     {
-        var daemon = Daemon();
+        var daemon = CreateDaemon();
         daemon.OnResourceChange = (request, table) =>
         {
             var node = ((ActOnResourceRequest)request).Node;
             (table.Resources[0].State, table.Resources[0].Wanted, table.Resources[0].Reason) = (ResourceState.Stopping, node, "it moves to n2");
-            daemon.ResourceSteps.Add(Step(table, ResourceState.Starting, node));
-            daemon.ResourceSteps.Add(Step(table, ResourceState.Running, node));
+            daemon.ResourceUpdates.Add(NextTable(table, ResourceState.Starting, node));
+            daemon.ResourceUpdates.Add(NextTable(table, ResourceState.Running, node));
         };
         return daemon;
     }
 
-    private static ResourceTable Step(ResourceTable before, ResourceState state, uint owner, string reason = "an operator moved it here")
+    private static ResourceTable NextTable(ResourceTable before, ResourceState state, uint owner, string reason = "an operator moved it here")
     {
         var table = before.Clone();
         table.Place++;
@@ -58,12 +58,12 @@ public sealed class ResourceTests
         return table;
     }
 
-    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) => MbrRun.Of(FakeConnector.To(daemon), arguments);
+    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) => MbrRun.WithDaemons(FakeConnector.To(daemon), arguments);
 
     [Fact]
-    public async Task List_shows_all_and_says_what_does_not_run()
+    public async Task List_shows_all_resources_and_explains_those_that_are_not_running()
     {
-        var run = await Run(Daemon(), "resource", "list");
+        var run = await Run(CreateDaemon(), "resource", "list");
 
         Assert.Equal("", run.Error);
         Assert.Equal(
@@ -79,18 +79,18 @@ public sealed class ResourceTests
     }
 
     [Fact]
-    public async Task List_without_quorum_says_that_it_may_be_old()
+    public async Task List_without_quorum_warns_that_it_shows_the_last_known_state()
     {
-        var daemon = Daemon();
+        var daemon = CreateDaemon();
         daemon.Resources!.Quorate = false;
 
         Assert.Contains("\n │ this partition has no quorum; showing the last known state.\n", (await Run(daemon, "resource", "list")).Output, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Json_has_every_field_in_snake_case()
+    public async Task Resource_list_JSON_has_every_field_in_snake_case()
     {
-        var run = await Run(Daemon(), "resource", "list", "--json");
+        var run = await Run(CreateDaemon(), "resource", "list", "--json");
 
         Assert.Equal(
             """
@@ -100,10 +100,10 @@ public sealed class ResourceTests
     }
 
     [Fact]
-    public async Task Show_tells_all_about_one()
+    public async Task Show_prints_the_state_placement_failures_and_fencing_token_of_a_resource()
     {
-        var run = await Run(Daemon(), "resource", "show", "db");
-        var json = await Run(Daemon(), "resource", "show", "db", "--json");
+        var run = await Run(CreateDaemon(), "resource", "show", "db");
+        var json = await Run(CreateDaemon(), "resource", "show", "db", "--json");
 
         Assert.Equal(
             """
@@ -119,11 +119,11 @@ public sealed class ResourceTests
     }
 
     [Fact]
-    public async Task Status_has_a_short_table_only_where_there_are_resources()
+    public async Task Status_shows_a_resource_table_only_if_there_are_resources()
     {
-        var with = await Run(Daemon(), "status");
-        var none = Daemon();
-        none.Resources!.Resources.Clear();
+        var withResources = await Run(CreateDaemon(), "status");
+        var withoutResources = CreateDaemon();
+        withoutResources.Resources!.Resources.Clear();
         var older = new FakeDaemon { Status = Clusters.Healthy() };
         var before = (await Run(older, "status")).Output;
 
@@ -134,41 +134,41 @@ public sealed class ResourceTests
              web-ip    ip       running  n1
              db        process  blocked  -
 
-            """, with.Output);
-        Assert.Equal((before, 0), ((await Run(none, "status")).Output, with.ExitCode));
+            """, withResources.Output);
+        Assert.Equal((before, 0), ((await Run(withoutResources, "status")).Output, withResources.ExitCode));
         Assert.DoesNotContain("RESOURCE", before, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Nodes_that_could_not_take_over_are_named_with_the_step_that_mends_it()
+    public async Task Nodes_that_cannot_take_over_resources_are_reported_with_the_fix()
     {
-        var daemon = Daemon();
+        var daemon = CreateDaemon();
         daemon.Resources!.Resources.RemoveAt(1);
         foreach (var node in daemon.Resources.Nodes) (node.Standby, node.KeeperMissing) = (false, true);
         daemon.Resources.Nodes[0].SectionDiffers = true;
         daemon.Status!.NextFailure = "";   // Simulates an older daemon that has no problem list.
-        var none = daemon.Resources.Clone();
-        none.Resources.Clear();
+        var withoutResources = daemon.Resources.Clone();
+        withoutResources.Resources.Clear();
 
         var list = await Run(daemon, "resource", "list");
         var status = await Run(daemon, "status");
         var json = await Run(daemon, "status", "--json");
-        foreach (var node in none.Nodes) node.SectionDiffers = true;
-        var first = await Run(new FakeDaemon { Status = daemon.Status, Resources = none }, "status");   // The cluster's first resources section is being rolled out.
+        foreach (var node in withoutResources.Nodes) node.SectionDiffers = true;
+        var first = await Run(new FakeDaemon { Status = daemon.Status, Resources = withoutResources }, "status");   // The cluster's first resources section is being rolled out.
 
-        const string Section = " │ n1 has a `resources:` section that differs from the active one. A section takes effect when all members have it. Copy the correct file to each node, then run once: mbr config reload\n";
-        const string Keeper = " │ n2 n3 have no responding keeper and cannot start resources. On those nodes: systemctl start membership-keeper\n";
-        Assert.EndsWith(Section + Keeper, list.Output, StringComparison.Ordinal);
-        Assert.EndsWith(Section + Keeper, status.Output, StringComparison.Ordinal);
-        Assert.EndsWith("\n\n" + Section.Replace("n1 has a `resources:` section that differs from the active one", "n1 n2 n3 have different `resources:` sections", StringComparison.Ordinal), first.Output, StringComparison.Ordinal);
+        const string SectionWarning = " │ n1 has a `resources:` section that differs from the active one. A section takes effect when all members have it. Copy the correct file to each node, then run once: mbr config reload\n";
+        const string KeeperWarning = " │ n2 n3 have no responding keeper and cannot start resources. On those nodes: systemctl start membership-keeper\n";
+        Assert.EndsWith(SectionWarning + KeeperWarning, list.Output, StringComparison.Ordinal);
+        Assert.EndsWith(SectionWarning + KeeperWarning, status.Output, StringComparison.Ordinal);
+        Assert.EndsWith("\n\n" + SectionWarning.Replace("n1 has a `resources:` section that differs from the active one", "n1 n2 n3 have different `resources:` sections", StringComparison.Ordinal), first.Output, StringComparison.Ordinal);
         Assert.Equal("""["n1"]""", json.Json.GetProperty("section_differs").GetRawText());
         Assert.Equal("""["n1","n2","n3"]""", json.Json.GetProperty("keeper_missing").GetRawText());
     }
 
     [Fact]
-    public async Task Status_json_has_five_fields_of_each_and_none_of_an_older_daemon()
+    public async Task Status_JSON_has_five_fields_per_resource_and_no_resources_for_an_older_daemon()
     {
-        var run = await Run(Daemon(), "status", "--json");
+        var run = await Run(CreateDaemon(), "status", "--json");
         var older = await Run(new FakeDaemon { Status = Clusters.Healthy() }, "status", "--json");
 
         Assert.Equal(
@@ -178,12 +178,12 @@ public sealed class ResourceTests
     }
 
     [Fact]
-    public async Task A_watched_status_tells_each_step_of_a_resource()
+    public async Task Status_watch_prints_resource_state_changes()
     {
-        var daemon = Daemon();
-        daemon.ResourceSteps.Add(Step(daemon.Resources!, ResourceState.Running, 2));
+        var daemon = CreateDaemon();
+        daemon.ResourceUpdates.Add(NextTable(daemon.Resources!, ResourceState.Running, 2));
 
-        var run = await MbrRun.With(new MbrSetup(FakeConnector.To(daemon)) { InterruptAfterLines = 1 }, "status", "--watch");
+        var run = await MbrRun.WithSetup(new MbrSetup(FakeConnector.To(daemon)) { InterruptAfterLines = 1 }, "status", "--watch");
 
         Assert.EndsWith("\n 12:03:07  web-ip is running on n2: an operator moved it here\n", run.Output, StringComparison.Ordinal);
     }
@@ -193,7 +193,7 @@ public sealed class ResourceTests
     [InlineData("resource move web-ip n2")]
     [InlineData("node standby n1")]
     [InlineData("why web-ip")]
-    public async Task An_older_daemon_is_named_with_what_to_upgrade(string line)
+    public async Task Daemon_without_resource_support_is_reported_with_an_upgrade_hint(string line)
     {
         var run = await Run(new FakeDaemon { Status = Clusters.Healthy() }, line.Split(' '));
 
@@ -205,9 +205,9 @@ public sealed class ResourceTests
     [Theory]
     [InlineData("n2")]
     [InlineData("2")]
-    public async Task Move_waits_until_the_resource_runs_there(string node)
+    public async Task Move_waits_until_the_resource_runs_on_the_target_node(string node)
     {
-        var daemon = Moving();
+        var daemon = CreateMovingDaemon();
 
         var run = await Run(daemon, "resource", "move", "web-ip", node);
 
@@ -216,9 +216,9 @@ public sealed class ResourceTests
     }
 
     [Fact]
-    public async Task A_terminal_sees_each_step_of_the_way()
+    public async Task Move_prints_each_intermediate_state_on_a_terminal()
     {
-        var run = await MbrRun.With(new MbrSetup(FakeConnector.To(Moving())) { Terminal = new Terminal(100, IsLive: true, HasColour: false, HasUnicode: true) }, "resource", "move", "web-ip", "n2");
+        var run = await MbrRun.WithSetup(new MbrSetup(FakeConnector.To(CreateMovingDaemon())) { Terminal = new Terminal(100, IsLive: true, HasColour: false, HasUnicode: true) }, "resource", "move", "web-ip", "n2");
 
         Assert.Equal(
             """
@@ -230,23 +230,23 @@ public sealed class ResourceTests
     }
 
     [Fact]
-    public async Task Without_a_wait_the_answer_is_the_state_right_after_the_change()
+    public async Task Move_with_wait_0_prints_the_state_right_after_the_request()
     {
-        var run = await Run(Moving(), "resource", "move", "web-ip", "n2", "--wait", "0");
+        var run = await Run(CreateMovingDaemon(), "resource", "move", "web-ip", "n2", "--wait", "0");
 
         Assert.Equal(("web-ip is stopping on n1\n", 0), (run.Output, run.ExitCode));
     }
 
     [Fact]
-    public async Task A_move_that_ends_elsewhere_is_exit_1_with_the_reason()
+    public async Task Move_that_ends_on_another_node_exits_1_with_the_reason()
     {
-        var daemon = Daemon();
+        var daemon = CreateDaemon();
         daemon.OnResourceChange = (_, table) =>
         {
             (table.Resources[0].State, table.Resources[0].Wanted) = (ResourceState.Stopping, 2);
-            var back = Step(table, ResourceState.Running, 1, "n1 is the first node it prefers");
-            back.Resources[0].Wanted = 1;
-            daemon.ResourceSteps.Add(back);
+            var movedBack = NextTable(table, ResourceState.Running, 1, "n1 is the first node it prefers");
+            movedBack.Resources[0].Wanted = 1;
+            daemon.ResourceUpdates.Add(movedBack);
         };
         daemon.Explanation = new ExplainResourceResponse { Nodes = { new NodeChoice { Node = 2, Name = "n2", Reason = "web-ip failed 4 times on n2 (no such device)" } } };
 
@@ -257,9 +257,9 @@ public sealed class ResourceTests
     }
 
     [Fact]
-    public async Task A_move_that_takes_too_long_is_exit_6_with_what_it_waits_for()
+    public async Task Move_that_times_out_exits_6_and_reports_the_current_state()
     {
-        var daemon = Moving();
+        var daemon = CreateMovingDaemon();
         daemon.OnResourceChange = static (_, table) => (table.Resources[0].State, table.Resources[0].Wanted, table.Resources[0].Reason) = (ResourceState.Stopping, 2, "it is told to end");
 
         var run = await Run(daemon, "resource", "move", "web-ip", "n2", "--wait", "50ms");
@@ -269,15 +269,15 @@ public sealed class ResourceTests
     }
 
     [Fact]
-    public async Task A_side_that_lost_quorum_meanwhile_has_not_brought_it_there()
+    public async Task Move_is_not_reported_as_complete_after_the_partition_loses_quorum()
     {
-        var daemon = Moving();
+        var daemon = CreateMovingDaemon();
         daemon.OnResourceChange = (_, table) =>
         {
             (table.Resources[0].State, table.Resources[0].Wanted) = (ResourceState.Stopping, 2);
-            var cut = Step(table, ResourceState.Running, 2);
-            cut.Quorate = false;
-            daemon.ResourceSteps.Add(cut);
+            var partitioned = NextTable(table, ResourceState.Running, 2);
+            partitioned.Quorate = false;
+            daemon.ResourceUpdates.Add(partitioned);
         };
 
         var run = await Run(daemon, "resource", "move", "web-ip", "n2", "--wait", "50ms");
@@ -293,28 +293,28 @@ public sealed class ResourceTests
     [InlineData("release web-ip", ResourceAction.Release, 0, ResourceState.Running, "web-ip is running on n1")]
     [InlineData("clear web-ip", ResourceAction.Clear, 0, ResourceState.Running, "web-ip is running on n1")]
     [InlineData("clear web-ip --node n3", ResourceAction.Clear, 3, ResourceState.Running, "web-ip is running on n1")]
-    public async Task Each_verb_asks_for_its_action_and_says_where_the_resource_is(string verb, ResourceAction action, uint node, ResourceState state, string answer)
+    public async Task Each_subcommand_requests_its_action_and_prints_the_resulting_state(string verb, ResourceAction action, uint node, ResourceState state, string expected)
     {
-        var daemon = Daemon();
+        var daemon = CreateDaemon();
         daemon.OnResourceChange = (_, table) => (table.Resources[0].State, table.Resources[0].Owner, table.Resources[0].Wanted) = state is ResourceState.Stopped ? (state, 0U, 0U) : (state, 1U, 1U);
 
         var run = await Run(daemon, ["resource", .. verb.Split(' ')]);
         var json = await Run(daemon, ["resource", .. verb.Split(' '), "--json"]);
 
-        Assert.Equal((answer + "\n", "", 0), (run.Output, run.Error, run.ExitCode));
+        Assert.Equal((expected + "\n", "", 0), (run.Output, run.Error, run.ExitCode));
         Assert.Equal("web-ip", json.Json.GetProperty("name").GetString());
         Assert.Equal(new ActOnResourceRequest { Name = "web-ip", Action = action, Node = node }, daemon.Requests.First());
     }
 
     [Fact]
-    public async Task Standby_waits_for_the_resources_that_leave_and_for_no_others()
+    public async Task Standby_waits_only_for_the_resources_that_move_off_the_node()
     {
-        var daemon = Daemon();
+        var daemon = CreateDaemon();
         daemon.OnResourceChange = (request, table) =>
         {
             table.Nodes[0].Standby = ((SetNodeStandbyRequest)request).Standby;
             (table.Resources[0].State, table.Resources[0].Wanted) = (ResourceState.Stopping, 2);
-            daemon.ResourceSteps.Add(Step(table, ResourceState.Running, 2));
+            daemon.ResourceUpdates.Add(NextTable(table, ResourceState.Running, 2));
         };
 
         var run = await Run(daemon, "node", "standby", "n1");
@@ -324,9 +324,9 @@ public sealed class ResourceTests
     }
 
     [Fact]
-    public async Task A_node_is_online_again_and_one_that_is_gone_is_confirmed_down()
+    public async Task Node_online_and_confirm_down_send_their_requests_and_print_the_result()
     {
-        var daemon = Daemon();
+        var daemon = CreateDaemon();
         daemon.OnResourceChange = static (request, table) =>
         {
             if (request is SetNodeStandbyRequest standby) table.Nodes[1].Standby = standby.Standby;
@@ -342,9 +342,9 @@ public sealed class ResourceTests
     }
 
     [Fact]
-    public async Task Why_tells_the_decision_node_by_node_and_what_would_change_it()
+    public async Task Why_explains_the_placement_for_each_node_and_what_would_change_it()
     {
-        var daemon = Daemon();
+        var daemon = CreateDaemon();
         daemon.Explanation = new ExplainResourceResponse
         {
             Resource = daemon.Resources!.Resources[0],
@@ -359,7 +359,7 @@ public sealed class ResourceTests
         };
 
         var run = await Run(daemon, "why", "web-ip");
-        var narrow = await MbrRun.With(new MbrSetup(FakeConnector.To(daemon)) { Terminal = Terminal.Plain with { Width = 20 } }, "why", "web-ip");
+        var narrow = await MbrRun.WithSetup(new MbrSetup(FakeConnector.To(daemon)) { Terminal = Terminal.Plain with { Width = 20 } }, "why", "web-ip");
         var json = await Run(daemon, "why", "web-ip", "--json");
 
         Assert.Equal(
@@ -375,8 +375,8 @@ public sealed class ResourceTests
              │ mbr resource move web-ip n3 moves it
 
             """, run.Output);
-        string[] Words(string output) => output.Split([' ', '│', '\n'], StringSplitOptions.RemoveEmptyEntries);
-        Assert.Equal(Words(run.Output), Words(narrow.Output));
+        string[] SplitWords(string output) => output.Split([' ', '│', '\n'], StringSplitOptions.RemoveEmptyEntries);
+        Assert.Equal(SplitWords(run.Output), SplitWords(narrow.Output));
         Assert.EndsWith(
             ""","decision":"it runs on n1, the first node it prefers","nodes":[{"id":1,"name":"n1","chosen":true,"possible":true,"reason":"the first it prefers"},{"id":2,"name":"n2","chosen":false,"possible":false,"reason":"in standby"},{"id":3,"name":"n3","chosen":false,"possible":true,"reason":"after n1 by number"}],"changes":["mbr resource move web-ip n3 moves it"],"problems":[]}""" + "\n",
             json.Output, StringComparison.Ordinal);
@@ -391,9 +391,9 @@ public sealed class ResourceTests
     [InlineData("resource move", 64, "MB1001 ")]
     [InlineData("resource stop web-ip --wait soon", 64, "MB1002 ")]
     [InlineData("resource stop web-ip --wait 25h", 64, "MB1004 ")]
-    public async Task A_wrong_name_or_value_changes_nothing(string line, int exitCode, string error)
+    public async Task Unknown_name_or_invalid_value_fails_and_changes_nothing(string line, int exitCode, string error)
     {
-        var daemon = Daemon();
+        var daemon = CreateDaemon();
 
         var run = await Run(daemon, line.Split(' '));
 
@@ -403,9 +403,9 @@ public sealed class ResourceTests
     }
 
     [Fact]
-    public async Task What_the_cluster_refuses_is_told_in_its_words()
+    public async Task Rejected_request_exits_65_with_the_daemon_error_message()
     {
-        var daemon = Daemon();
+        var daemon = CreateDaemon();
         daemon.OnResourceChange = static (_, _) => throw FakeDaemon.Error(StatusCode.FailedPrecondition, "n1 is a member: it cannot be confirmed down");
 
         var run = await Run(daemon, "node", "confirm-down", "n1");
@@ -415,9 +415,9 @@ public sealed class ResourceTests
     }
 
     [Fact]
-    public async Task Hostile_names_and_reasons_cannot_drive_the_terminal()
+    public async Task Control_characters_in_names_and_reasons_are_escaped()
     {
-        var daemon = Daemon();
+        var daemon = CreateDaemon();
         var db = daemon.Resources!.Resources[1];
         db.Reason = db.Type = db.Failures[0].Reason = daemon.Resources.Nodes[1].Name = "a\e[2J\u202eb\n";
         daemon.Explanation = new ExplainResourceResponse { Resource = db, Decision = db.Reason, Nodes = { new NodeChoice { Name = db.Reason, Reason = db.Reason } }, Changes = { db.Reason } };

@@ -7,9 +7,9 @@ namespace Membership.Cli.Tests;
 /// <summary>Tests the output of <c>mbr ring</c> byte for byte, because test oracles and scripts parse it.</summary>
 public sealed class RingTests
 {
-    private const string Hello16 = "2cf24dba5fb0a30e"; // The first 16 hex digits of sha256("hello").
+    private const string HelloHashPrefix = "2cf24dba5fb0a30e"; // The first 16 hex digits of sha256("hello").
 
-    private static RingEvent Message(ulong seq, uint sender, string payload, string ringId = "", string boot = "") => new()
+    private static RingEvent Message(ulong seq, uint sender, string payload, string ringId = "", string incarnation = "") => new()
     {
         Position = seq,
         TNs = (long)seq * 10,
@@ -19,7 +19,7 @@ public sealed class RingTests
             Seq = seq,
             Index = 1,
             Sender = sender,
-            Boot = boot,
+            Boot = incarnation,
             Counter = seq + 48,
             Level = seq % 2 == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed,
             Payload = ByteString.CopyFromUtf8(payload),
@@ -29,37 +29,37 @@ public sealed class RingTests
 
     private static SubscribeResponse Batch(params RingEvent[] events) => new() { Events = { events } };
 
-    private static FakeDaemon Tailed(params RingEvent[] events) => new()
+    private static FakeDaemon CreateStreamingDaemon(params RingEvent[] events) => new()
     {
         Stream = { Batch(new RingEvent { Position = 1, TNs = 5, View = Clusters.View(1, [1, 2]) }), Batch(events) },
         StreamsEnd = true,
     };
 
     [Fact]
-    public async Task Tail_writes_the_view_first_and_fills_in_what_the_stream_leaves_out()
+    public async Task Tail_prints_the_view_first_and_fills_in_fields_that_the_stream_omits()
     {
-        var daemon = Tailed(
-            Message(7, 2, "hello", "1.2a.9f3c51d0", "9f3c000000000002"), Message(8, 2, "hello"), Message(9, 1, "", boot: "9f3c000000000001"));
+        var daemon = CreateStreamingDaemon(
+            Message(7, 2, "hello", "1.2a.9f3c51d0", "9f3c000000000002"), Message(8, 2, "hello"), Message(9, 1, "", incarnation: "9f3c000000000001"));
 
-        var run = await MbrRun.Of(FakeConnector.To(daemon), "ring", "tail", "--json", "--count", "3");
+        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "ring", "tail", "--json", "--count", "3");
 
         Assert.Equal(0, run.ExitCode);
         Assert.Equal($$"""
             {"event":"view","kind":"regular","id":"1.2a.9f3c51d0","number":42,"members":[{"node":1,"boot":"9f3c000000000001"},{"node":2,"boot":"9f3c000000000002"}],"previous":"","t_ns":1000000000}
-            {"event":"message","ring_id":"1.2a.9f3c51d0","seq":7,"index":1,"view":"1.2a.9f3c51d0","sender":2,"boot":"9f3c000000000002","counter":55,"level":"agreed","size":5,"sha256":"{{Hello16}}","t_ns":70}
-            {"event":"message","ring_id":"1.2a.9f3c51d0","seq":8,"index":1,"view":"1.2a.9f3c51d0","sender":2,"boot":"9f3c000000000002","counter":56,"level":"safe","size":5,"sha256":"{{Hello16}}","t_ns":80}
+            {"event":"message","ring_id":"1.2a.9f3c51d0","seq":7,"index":1,"view":"1.2a.9f3c51d0","sender":2,"boot":"9f3c000000000002","counter":55,"level":"agreed","size":5,"sha256":"{{HelloHashPrefix}}","t_ns":70}
+            {"event":"message","ring_id":"1.2a.9f3c51d0","seq":8,"index":1,"view":"1.2a.9f3c51d0","sender":2,"boot":"9f3c000000000002","counter":56,"level":"safe","size":5,"sha256":"{{HelloHashPrefix}}","t_ns":80}
             {"event":"message","ring_id":"1.2a.9f3c51d0","seq":9,"index":1,"view":"1.2a.9f3c51d0","sender":1,"boot":"9f3c000000000001","counter":57,"level":"agreed","size":0,"sha256":"e3b0c44298fc1c14","t_ns":90}
 
             """, run.Output);
     }
 
     [Fact]
-    public async Task Tail_keeps_the_ordering_ring_apart_from_the_view_of_delivery()
+    public async Task Tail_distinguishes_the_ring_that_ordered_a_message_from_the_view_that_delivered_it()
     {
-        var daemon = Tailed(
+        var daemon = CreateStreamingDaemon(
             new RingEvent { View = Clusters.View(2, [1], transitional: true, left: [2]) }, Message(8, 1, "x", "1.2a.9f3c51d0", "b1"));
 
-        var run = await MbrRun.Of(FakeConnector.To(daemon), "ring", "tail", "--json", "--count", "1");
+        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "ring", "tail", "--json", "--count", "1");
 
         Assert.Equal("transitional", run.JsonLines[1].GetProperty("kind").GetString());
         Assert.Equal("t:1.2b.9f3c51d0/1.29.9f3c51d0", run.JsonLines[2].GetProperty("view").GetString());
@@ -67,11 +67,11 @@ public sealed class RingTests
     }
 
     [Fact]
-    public async Task A_reader_that_is_cut_off_gets_the_cut_as_its_last_line_and_exits_1()
+    public async Task Disconnected_slow_reader_prints_the_resume_position_last_and_exits_1()
     {
-        var daemon = Tailed(Message(7, 2, "x", "r", "b"), new RingEvent { Cut = new Cut { Resume = 991, Reason = "queue of 4096 events is full" } });
+        var daemon = CreateStreamingDaemon(Message(7, 2, "x", "r", "b"), new RingEvent { Cut = new Cut { Resume = 991, Reason = "queue of 4096 events is full" } });
 
-        var run = await MbrRun.Of(FakeConnector.To(daemon), "ring", "tail", "--json");
+        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "ring", "tail", "--json");
 
         Assert.Equal(1, run.ExitCode);
         Assert.EndsWith("\n{\"event\":\"cut\",\"resume\":991}\n", run.Output, StringComparison.Ordinal);
@@ -79,19 +79,19 @@ public sealed class RingTests
     }
 
     [Fact]
-    public async Task Tail_goes_on_behind_a_position_when_asked()
+    public async Task Tail_resumes_after_the_requested_position()
     {
-        var daemon = Tailed(Message(7, 2, "x", "r", "b"));
+        var daemon = CreateStreamingDaemon(Message(7, 2, "x", "r", "b"));
 
-        await MbrRun.Of(FakeConnector.To(daemon), "ring", "tail", "--after", "991", "--count", "1");
+        await MbrRun.WithDaemons(FakeConnector.To(daemon), "ring", "tail", "--after", "991", "--count", "1");
 
         Assert.Equal(991ul, Assert.Single(daemon.Requests.OfType<SubscribeRequest>()).AfterPosition);
     }
 
     [Fact]
-    public async Task A_stream_that_the_daemon_ends_is_a_failure()
+    public async Task Tail_exits_1_if_the_daemon_ends_the_stream()
     {
-        var run = await MbrRun.Of(FakeConnector.To(Tailed()), "ring", "tail", "--json");
+        var run = await MbrRun.WithDaemons(FakeConnector.To(CreateStreamingDaemon()), "ring", "tail", "--json");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("MB1503", run.Error, StringComparison.Ordinal);
@@ -99,32 +99,32 @@ public sealed class RingTests
     }
 
     [Fact]
-    public async Task Interrupting_a_tail_is_its_ordinary_end()
+    public async Task Interrupted_tail_exits_0()
     {
-        var daemon = Tailed(Message(7, 2, "x", "r", "b"));
+        var daemon = CreateStreamingDaemon(Message(7, 2, "x", "r", "b"));
         daemon.StreamsEnd = false;
 
-        var run = await MbrRun.With(new MbrSetup(FakeConnector.To(daemon)) { InterruptAfterLines = 2 }, "ring", "tail", "--json");
+        var run = await MbrRun.WithSetup(new MbrSetup(FakeConnector.To(daemon)) { InterruptAfterLines = 2 }, "ring", "tail", "--json");
 
         Assert.Equal(0, run.ExitCode);
         Assert.Equal(2, run.JsonLines.Count);
     }
 
     [Fact]
-    public async Task Text_lines_of_tail_are_harmless()
+    public async Task Tail_text_output_contains_no_control_characters()
     {
-        var run = await MbrRun.Of(FakeConnector.To(Tailed(Message(7, 2, "hello", "r\e", "b"))), "ring", "tail", "--count", "1");
+        var run = await MbrRun.WithDaemons(FakeConnector.To(CreateStreamingDaemon(Message(7, 2, "hello", "r\e", "b"))), "ring", "tail", "--count", "1");
 
-        Assert.Equal($"-- view 42 (1.2a.9f3c51d0) members n1 n2\n7.1  n2 #55  agreed  5 B  sha256 {Hello16}\n", run.Output);
+        Assert.Equal($"-- view 42 (1.2a.9f3c51d0) members n1 n2\n7.1  n2 #55  agreed  5 B  sha256 {HelloHashPrefix}\n", run.Output);
     }
 
     [Fact]
-    public async Task What_a_message_says_is_shown_when_it_is_asked_for()
+    public async Task Tail_prints_the_payload_when_requested()
     {
-        var text = await MbrRun.Of(FakeConnector.To(Tailed(Message(7, 2, "hello", "r", "b"))), "ring", "tail", "--count", "1", "--payload");
-        var json = await MbrRun.Of(FakeConnector.To(Tailed(Message(7, 2, "hello", "r", "b"))), "ring", "tail", "--count", "1", "--payload", "--json");
+        var text = await MbrRun.WithDaemons(FakeConnector.To(CreateStreamingDaemon(Message(7, 2, "hello", "r", "b"))), "ring", "tail", "--count", "1", "--payload");
+        var json = await MbrRun.WithDaemons(FakeConnector.To(CreateStreamingDaemon(Message(7, 2, "hello", "r", "b"))), "ring", "tail", "--count", "1", "--payload", "--json");
 
-        Assert.EndsWith($"sha256 {Hello16}  hello\n", text.Output, StringComparison.Ordinal);
+        Assert.EndsWith($"sha256 {HelloHashPrefix}  hello\n", text.Output, StringComparison.Ordinal);
         Assert.Equal("hello"u8.ToArray(), json.JsonLines[^1].GetProperty("payload").GetBytesFromBase64());
     }
 
@@ -133,17 +133,17 @@ public sealed class RingTests
     {
         var daemon = new FakeDaemon();
 
-        var run = await MbrRun.With(new MbrSetup(FakeConnector.To(daemon)) { Input = "hello"u8.ToArray() }, "ring", "send", "--json");
+        var run = await MbrRun.WithSetup(new MbrSetup(FakeConnector.To(daemon)) { Input = "hello"u8.ToArray() }, "ring", "send", "--json");
 
         Assert.Equal(0, run.ExitCode);
         Assert.Equal(
-            $"{{\"event\":\"sent\",\"counter\":1,\"ring_id\":\"1.2a.9f3c51d0\",\"seq\":2,\"index\":0,\"size\":5,\"sha256\":\"{Hello16}\",\"t_ns\":1000}}\n",
+            $"{{\"event\":\"sent\",\"counter\":1,\"ring_id\":\"1.2a.9f3c51d0\",\"seq\":2,\"index\":0,\"size\":5,\"sha256\":\"{HelloHashPrefix}\",\"t_ns\":1000}}\n",
             run.Output);
         Assert.Equal("hello"u8.ToArray(), Assert.Single(daemon.Received).Payload);
     }
 
     [Fact]
-    public async Task A_message_that_is_not_delivered_is_a_failed_line_and_exit_1()
+    public async Task Send_prints_a_failed_event_and_exits_1_for_an_undelivered_message()
     {
         var daemon = new FakeDaemon
         {
@@ -152,7 +152,7 @@ public sealed class RingTests
                 : new Receipt { Counter = counter, RingId = "r", Seq = counter, TNs = 9 },
         };
 
-        var run = await MbrRun.Of(FakeConnector.To(daemon), "ring", "send", "--json", "--count", "3");
+        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "ring", "send", "--json", "--count", "3");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Equal("{\"event\":\"failed\",\"counter\":2,\"reason\":\"view changed \\\"now\\\"\",\"t_ns\":9}", run.Output.Split('\n')[1]);
@@ -161,30 +161,30 @@ public sealed class RingTests
     }
 
     [Fact]
-    public async Task Made_payloads_come_from_seed_and_number_alone()
+    public async Task Generated_payloads_depend_only_on_the_seed_and_the_message_number()
     {
         var first = new FakeDaemon();
-        var again = new FakeDaemon();
-        var other = new FakeDaemon();
+        var sameSeed = new FakeDaemon();
+        var otherSeed = new FakeDaemon();
 
-        await MbrRun.Of(FakeConnector.To(first), "ring", "send", "--count", "1000", "--size", "13", "--seed", "5", "--level", "safe");
-        await MbrRun.Of(FakeConnector.To(again), "ring", "send", "--count", "1000", "--size", "13", "--seed", "5");
-        await MbrRun.Of(FakeConnector.To(other), "ring", "send", "--count", "1000", "--size", "13", "--seed", "6");
+        await MbrRun.WithDaemons(FakeConnector.To(first), "ring", "send", "--count", "1000", "--size", "13", "--seed", "5", "--level", "safe");
+        await MbrRun.WithDaemons(FakeConnector.To(sameSeed), "ring", "send", "--count", "1000", "--size", "13", "--seed", "5");
+        await MbrRun.WithDaemons(FakeConnector.To(otherSeed), "ring", "send", "--count", "1000", "--size", "13", "--seed", "6");
 
         Assert.Equal(1000, first.Received.Select(static sent => Convert.ToHexString(sent.Payload)).Distinct().Count());
-        Assert.Equal(first.Received.Select(static sent => sent.Payload), again.Received.Select(static sent => sent.Payload));
-        Assert.NotEqual(first.Received.First().Payload, other.Received.First().Payload);
+        Assert.Equal(first.Received.Select(static sent => sent.Payload), sameSeed.Received.Select(static sent => sent.Payload));
+        Assert.NotEqual(first.Received.First().Payload, otherSeed.Received.First().Payload);
         Assert.All(first.Received, static sent => Assert.Equal(13, sent.Payload.Length));
         Assert.All(first.Received, static sent => Assert.Equal(DeliveryLevel.Safe, sent.Level));
-        Assert.All(again.Received, static sent => Assert.Equal(DeliveryLevel.Agreed, sent.Level));
+        Assert.All(sameSeed.Received, static sent => Assert.Equal(DeliveryLevel.Agreed, sent.Level));
     }
 
     [Fact]
-    public async Task A_ring_that_gives_no_receipt_ends_the_send_after_the_time_limit()
+    public async Task Send_times_out_if_no_receipt_arrives()
     {
         var daemon = new FakeDaemon { Receipt = null };
 
-        var run = await MbrRun.Of(FakeConnector.To(daemon), "ring", "send", "--count", "3", "--timeout", "50ms");
+        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "ring", "send", "--count", "3", "--timeout", "50ms");
 
         Assert.Equal(6, run.ExitCode);
         Assert.Contains("MB1206", run.Error, StringComparison.Ordinal);
@@ -192,30 +192,30 @@ public sealed class RingTests
     }
 
     [Fact]
-    public async Task Nothing_to_send_is_a_usage_error()
+    public async Task Send_without_a_payload_is_a_usage_error()
     {
-        var run = await MbrRun.Of(FakeConnector.To(new FakeDaemon()), "ring", "send");
+        var run = await MbrRun.WithDaemons(FakeConnector.To(new FakeDaemon()), "ring", "send");
 
         Assert.Equal(64, run.ExitCode);
         Assert.Contains("MB1008", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Two_hundred_thousand_lines_are_all_written()
+    public async Task Tail_prints_all_of_200000_messages()
     {
         var batch = Batch([.. Enumerable.Range(0, 1000).Select(static number => Message((ulong)number, 2, new string('x', 64), number == 0 ? "1.2a.9f3c51d0" : "", number == 0 ? "9f3c000000000002" : ""))]);
         var daemon = new FakeDaemon { StreamsEnd = true };
         daemon.Stream.Add(Batch(new RingEvent { View = Clusters.View(1, [1, 2]) }));
         daemon.Stream.AddRange(Enumerable.Repeat(batch, 200));
 
-        var run = await MbrRun.Of(FakeConnector.To(daemon), "ring", "tail", "--json", "--count", "200000");
+        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "ring", "tail", "--json", "--count", "200000");
 
         Assert.Equal(0, run.ExitCode);
         Assert.Equal(200_001, run.Output.Count(static character => character == '\n'));
     }
 
     [Fact]
-    public void Payloads_of_different_length_share_their_beginning()
+    public void Generated_payloads_of_different_lengths_share_a_prefix()
     {
         Span<byte> shorter = stackalloc byte[9];
         Span<byte> longer = stackalloc byte[32];

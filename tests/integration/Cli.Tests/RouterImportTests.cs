@@ -38,7 +38,7 @@ public sealed class RouterImportTests : IDisposable
 
         """;
 
-    private static readonly LocalHost Machine = new("lb1", [new LocalAddress("eth0", IPAddress.Parse("10.0.0.1"))], static file => file == "/usr/bin/killall")
+    private static readonly LocalHost Host = new("lb1", [new LocalAddress("eth0", IPAddress.Parse("10.0.0.1"))], static file => file == "/usr/bin/killall")
     {
         ReadText = static file => file == "/etc/ends.sh" ? "#!/bin/sh\n# systemctl stop keepalived\nsystemctl restart keepalived\n" : null,
     };
@@ -47,14 +47,14 @@ public sealed class RouterImportTests : IDisposable
 
     public void Dispose() => _scratch.Dispose();
 
-    private async Task<string> File(string name, string text)
+    private async Task<string> WriteFile(string name, string text)
     {
         await System.IO.File.WriteAllTextAsync(_scratch[name], text);
         return _scratch[name];
     }
 
-    private static Task<MbrRun> Run(params string[] arguments) => MbrRun.With(
-        new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.Daemon }, Time = TimeProvider.System, Machine = Machine }, ["config", .. arguments]);
+    private static Task<MbrRun> Run(params string[] arguments) => MbrRun.WithSetup(
+        new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.Daemon }, Time = TimeProvider.System, Host = Host }, ["config", .. arguments]);
 
     private async Task<string> Import(params string[] arguments)
     {
@@ -65,9 +65,9 @@ public sealed class RouterImportTests : IDisposable
     }
 
     [Fact]
-    public async Task An_instance_of_keepalived_becomes_addresses_with_a_probe_and_a_hook_that_the_daemon_accepts()
+    public async Task Keepalived_instance_imports_as_valid_virtual_IPs_with_a_probe_and_a_hook()
     {
-        await Import(await File("keepalived.conf", Keepalived), "--out", _scratch.Folder);
+        await Import(await WriteFile("keepalived.conf", Keepalived), "--out", _scratch.Folder);
         var check = await Run("check", _scratch["membership.yaml"]);
 
         Assert.True(check.ExitCode == 0, check.Output + check.Error);
@@ -90,9 +90,9 @@ public sealed class RouterImportTests : IDisposable
     [InlineData("state MASTER", "state BACKUP\nnopreempt", "interface: \"eth1\", probes", "add prefer: [\"lb1\"], failback: never")]
     [InlineData("state MASTER", "state MASTER\nnopreempt\npreempt_delay 300", "prefer: [\"lb1\"], failback: always", "VI_1 (priority 150): lb1 is preferred, because its file makes it start as master. The higher priority normally wins, so specify the other node's file too")]
     [InlineData("advert_int 1", "advert_int 0.1", "token: 341ms", "as before")]
-    public async Task From_one_file_it_is_said_what_only_the_other_one_knows(string replaced, string by, string expected, string note)
+    public async Task Import_of_a_single_file_reports_its_assumptions(string replaced, string replacement, string expected, string note)
     {
-        var text = await Import(await File("keepalived.conf", Keepalived.Replace(replaced, by, StringComparison.Ordinal)));
+        var text = await Import(await WriteFile("keepalived.conf", Keepalived.Replace(replaced, replacement, StringComparison.Ordinal)));
 
         Assert.Contains(expected, text, StringComparison.Ordinal);
         Assert.Contains(note, text, StringComparison.Ordinal);
@@ -109,9 +109,9 @@ public sealed class RouterImportTests : IDisposable
     [InlineData("state BACKUP\npriority 150", "state MASTER\npriority 150", "[\"lb2\", \"lb1\"], failback: never")]
     [InlineData("state master\npriority 150", "state MASTER", "[\"lb2\", \"lb1\"], failback: always")]
     [InlineData("priority 255\nnopreempt", "priority 100", "[\"lb1\", \"lb2\"], failback: always")]
-    public async Task With_both_files_the_priorities_decide_as_they_did(string first, string second, string expected)
+    public async Task With_both_files_the_VRRP_priorities_determine_preference_and_failback(string first, string second, string expected)
     {
-        var text = await Import(await File("a.conf", Instance("V", 50, first)), await File("b.conf", Instance("V", 50, second)));
+        var text = await Import(await WriteFile("a.conf", Instance("V", 50, first)), await WriteFile("b.conf", Instance("V", 50, second)));
 
         Assert.Contains($"prefer: {expected}", text, StringComparison.Ordinal);
         Assert.DoesNotContain("priority is unknown", text, StringComparison.Ordinal);
@@ -123,29 +123,29 @@ public sealed class RouterImportTests : IDisposable
     [InlineData("", "global_defs {\nrouter_id lb1\n}")]
     [InlineData("unicast_src_ip 10.0.0.2/24", "")]
     [InlineData("unicast_peer {\n10.0.0.1\n}", "")]
-    public async Task Whose_file_it_is_stands_in_it(string more, string moreOfOther)
+    public async Task File_is_matched_to_its_node_by_router_id_or_unicast_address(string extraLines, string otherExtraLines)
     {
-        var text = await Import(await File("a.conf", Instance("V", 50, $"priority 150\n{more}")), await File("b.conf", Instance("V", 50, "priority 100") + moreOfOther));
+        var text = await Import(await WriteFile("a.conf", Instance("V", 50, $"priority 150\n{extraLines}")), await WriteFile("b.conf", Instance("V", 50, "priority 100") + otherExtraLines));
 
         Assert.Contains("prefer: [\"lb2\", \"lb1\"]", text, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Machines_with_interfaces_of_different_names_each_take_their_own()
+    public async Task Interface_is_omitted_if_the_nodes_use_different_interface_names()
     {
-        var text = await Import(await File("a.conf", Instance("V", 50)), await File("b.conf", Instance("V", 50).Replace("eth0", "ens3", StringComparison.Ordinal)));
+        var text = await Import(await WriteFile("a.conf", Instance("V", 50)), await WriteFile("b.conf", Instance("V", 50).Replace("eth0", "ens3", StringComparison.Ordinal)));
 
         Assert.Contains("address: \"10.0.0.50/32\", prefer", text, StringComparison.Ordinal);
         Assert.Contains("10.0.0.50: the nodes use different interfaces (eth0 and ens3)", text, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Files_of_both_machines_say_who_serves_and_a_sync_group_stays_together()
+    public async Task Both_files_determine_the_preferred_node_and_a_sync_group_is_colocated()
     {
         const string Group = "vrrp_sync_group G { group { VI_1 VI_2 } }\n";
         var second = Keepalived.Replace("VI_1", "VI_2", StringComparison.Ordinal).Replace("51", "52", StringComparison.Ordinal).Replace("10.0.0.10", "10.0.0.20", StringComparison.Ordinal);
-        var mine = await File("mine.conf", Group + Keepalived + second);
-        var other = await File("other.conf", (Group + Keepalived + second).Replace("priority 150", "priority 200", StringComparison.Ordinal).Replace("unicast_src_ip 10.0.0.1", "unicast_src_ip 10.0.0.2", StringComparison.Ordinal));
+        var mine = await WriteFile("mine.conf", Group + Keepalived + second);
+        var other = await WriteFile("other.conf", (Group + Keepalived + second).Replace("priority 150", "priority 200", StringComparison.Ordinal).Replace("unicast_src_ip 10.0.0.1", "unicast_src_ip 10.0.0.2", StringComparison.Ordinal));
 
         var text = await Import(mine, other);
 
@@ -153,16 +153,16 @@ public sealed class RouterImportTests : IDisposable
         Assert.Matches("name: \"VI_2\", type: ip, address: \"10.0.0.200/24\", interface: \"eth1\", with: \"VI_1", text);
     }
 
-    private static string Instance(string name, int number, string more = "") =>
-        $"vrrp_instance {name} {{\ninterface eth0\nvirtual_router_id {number}\nvirtual_ipaddress {{ 10.0.0.{number} }}\n{more}\n}}\n";
+    private static string Instance(string name, int routerId, string extraLines = "") =>
+        $"vrrp_instance {name} {{\ninterface eth0\nvirtual_router_id {routerId}\nvirtual_ipaddress {{ 10.0.0.{routerId} }}\n{extraLines}\n}}\n";
 
     // One instance name is a prefix of another (V1, V10), and the file lists the instances in a different order than the group.
     [Fact]
-    public async Task A_sync_group_moves_as_one_with_its_scripts()
+    public async Task Sync_group_is_colocated_with_its_probes_and_hooks()
     {
         const string Group = "vrrp_sync_group G {\n group {\n V10\n V1\n V3\n }\n notify_master \"/etc/all.sh up\"\n smtp_alert\n}\nvrrp_script chk { script /etc/chk.sh }\n";
 
-        var text = await Import(await File("keepalived.conf", Group + Instance("V1", 101) + Instance("V2", 102) + Instance("V3", 103, "track_script { chk }") + Instance("V10", 110)));
+        var text = await Import(await WriteFile("keepalived.conf", Group + Instance("V1", 101) + Instance("V2", 102) + Instance("V3", 103, "track_script { chk }") + Instance("V10", 110)));
 
         Assert.Contains("{ name: \"V10\", type: ip, address: \"10.0.0.110/32\", interface: \"eth0\", probes: [\"/etc/chk.sh\"], split", text, StringComparison.Ordinal);
         Assert.Contains("{ name: \"V1\", type: ip, address: \"10.0.0.101/32\", interface: \"eth0\", with: \"V10\"", text, StringComparison.Ordinal);
@@ -210,29 +210,29 @@ public sealed class RouterImportTests : IDisposable
     [InlineData("priority 300", "priority 300: not a number from 1 to 255")]
     [InlineData("priority 150,", "priority 150,: not a number from 1 to 255, so priority 100 is used, as in keepalived")]
     [InlineData("virtual_ipaddress_excluded {\nfe80::1/64\n}", "fe80::1/64: link-local addresses do not fail over; clients that use this one as their gateway must switch to another virtual IP")]
-    public async Task Each_line_of_an_instance_is_taken_over_or_named(string line, string expected) =>
-        Assert.Contains(expected, await Import(await File("keepalived.conf", Scripts + Instance("V", 50, line))), StringComparison.Ordinal);
+    public async Task Each_line_of_a_VRRP_instance_is_imported_or_reported(string line, string expected) =>
+        Assert.Contains(expected, await Import(await WriteFile("keepalived.conf", Scripts + Instance("V", 50, line))), StringComparison.Ordinal);
 
     [Fact]
-    public async Task Included_files_and_parameters_are_put_in()
+    public async Task Includes_and_parameters_are_expanded()
     {
         Directory.CreateDirectory(_scratch["conf.d"]);
-        await File("conf.d/b.conf", Instance("V2", 102).Replace("eth0", "${CARD}", StringComparison.Ordinal));
-        await File("conf.d/a.conf", "include ../more.conf\n");
-        await File("more.conf", Instance("V1", 101));
+        await WriteFile("conf.d/b.conf", Instance("V2", 102).Replace("eth0", "${CARD}", StringComparison.Ordinal));
+        await WriteFile("conf.d/a.conf", "include ../more.conf\n");
+        await WriteFile("more.conf", Instance("V1", 101));
 
-        var text = await Import(await File("keepalived.conf", "$CARD=eth7\ninclude conf.d/*.conf\ninclude none.d/*.conf\n"));
+        var text = await Import(await WriteFile("keepalived.conf", "$CARD=eth7\ninclude conf.d/*.conf\ninclude none.d/*.conf\n"));
 
         Assert.Matches("(?s)more.conf 1: .*name: \"V1\".*name: \"V2\", type: ip, address: \"10.0.0.102/32\", interface: \"eth7\"", text);
         Assert.Contains("# keepalived.conf 3: include none.d/*.conf: file not found", text, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task What_only_the_file_of_the_other_machine_says_is_named()
+    public async Task Settings_found_only_in_the_second_file_are_reported_as_ignored()
     {
-        var other = await File("other.conf", Instance("V1", 101, "notify /etc/b.sh\nvirtual_ipaddress_excluded { 10.0.0.111 }") + Instance("V2", 102));
+        var other = await WriteFile("other.conf", Instance("V1", 101, "notify /etc/b.sh\nvirtual_ipaddress_excluded { 10.0.0.111 }") + Instance("V2", 102));
 
-        var text = await Import(await File("keepalived.conf", Instance("V1", 101)), other);
+        var text = await Import(await WriteFile("keepalived.conf", Instance("V1", 101)), other);
 
         Assert.Matches("other.conf 5: notify /etc/b.sh: ignored, because .*keepalived.conf takes precedence and does not contain it", text);
         Assert.Matches("other.conf 6: 10.0.0.111: ignored, because .*keepalived.conf takes precedence and does not contain it", text);
@@ -244,12 +244,12 @@ public sealed class RouterImportTests : IDisposable
     [InlineData("fd00::1", "V6", "V6")]
     [InlineData("fd00::1", "V6", "OTHER")]
     [InlineData("10.1.0.1", "V6", "V6")]
-    public async Task Two_routers_of_one_number_are_two(string address, string name, string nameThere)
+    public async Task Virtual_routers_with_the_same_id_but_different_addresses_stay_separate(string address, string name, string otherName)
     {
-        static string Both(string address, string name, int first, int second) =>
+        static string TwoInstances(string address, string name, int first, int second) =>
             Instance("V4", 101, $"priority {first}") + Instance(name, 101, $"priority {second}").Replace("10.0.0.101", address, StringComparison.Ordinal);
 
-        var text = await Import(await File("a.conf", Both(address, name, 150, 100)), await File("b.conf", Both(address, nameThere, 100, 150)));
+        var text = await Import(await WriteFile("a.conf", TwoInstances(address, name, 150, 100)), await WriteFile("b.conf", TwoInstances(address, otherName, 100, 150)));
 
         Assert.Contains("name: \"V4\", type: ip, address: \"10.0.0.101/32\", interface: \"eth0\", prefer: [\"lb1\", \"lb2\"]", text, StringComparison.Ordinal);
         Assert.Matches($"name: \"V6\", type: ip, address: \"{address}/[0-9]+\", interface: \"eth0\", prefer: \\[\"lb2\", \"lb1\"\\]", text);
@@ -261,26 +261,26 @@ public sealed class RouterImportTests : IDisposable
     [InlineData("DIR=/opt\n/usr/sbin/ucarp --interface=eth0 --srcip=10.0.0.1 \\\n  --vhid=1 --pass 'geheim' --addr=10.0.0.100 --preempt\n")]
     [InlineData("VIP_ADDRESS=\"10.0.0.100\"\nBIND_INTERFACE=\"eth0\"\nPASSWORD=geheim\nSOURCE_ADDRESS=10.0.0.1\nOPTIONS=\"--shutdown --preempt\"\n")]
     [InlineData("iface eth0 inet static\n  address 10.0.0.1\n  netmask 255.255.255.0\n  ucarp-vid 1\n  ucarp-vip 10.0.0.100\n  ucarp-password geheim\n  ucarp-master yes\n")]
-    public async Task Ucarp_is_found_wherever_it_is_written_down(string text)
+    public async Task Ucarp_is_imported_from_scripts_variable_files_and_interfaces_files(string text)
     {
-        var configuration = await Import(await File("vip-001.conf", text));
+        var configuration = await Import(await WriteFile("vip-001.conf", text));
 
         Assert.Contains("timing: { token: 3000ms }", configuration, StringComparison.Ordinal);
         Assert.Contains("- { name: \"10.0.0.100\", type: ip, address: \"10.0.0.100\", interface: \"eth0\", prefer: [\"lb1\"], failback: always, split: serve-both }", configuration, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Notes_with_the_commands_of_both_machines_say_who_is_the_first()
+    public async Task Ucarp_commands_of_both_nodes_in_one_file_determine_the_preferred_node()
     {
         const string Line = "ucarp -i eth0 -s 10.0.0.1 -v 1 -k 100 -p geheim -a 10.0.0.100\n";
 
-        var text = await Import(await File("README.md", Line + Line.Replace("10.0.0.1 ", "10.0.0.2 ", StringComparison.Ordinal).Replace("-k 100", "-k 0", StringComparison.Ordinal)));
+        var text = await Import(await WriteFile("README.md", Line + Line.Replace("10.0.0.1 ", "10.0.0.2 ", StringComparison.Ordinal).Replace("-k 100", "-k 0", StringComparison.Ordinal)));
 
         Assert.Contains("prefer: [\"lb2\", \"lb1\"], failback: never", text, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_command_line_of_ucarp_can_be_typed() =>
+    public async Task Ucarp_command_line_can_be_passed_as_arguments() =>
         Assert.Contains("address: \"10.0.0.100\"", await Import("--", "/usr/sbin/ucarp", "-i", "eth0", "-s", "10.0.0.2", "-v", "1", "-p", "geheim", "-a", "10.0.0.100"), StringComparison.Ordinal);
 
     [Theory]
@@ -298,18 +298,18 @@ public sealed class RouterImportTests : IDisposable
     [InlineData("UCARP=/usr/sbin/ucarp\n$UCARP -i eth0 -a $VIP -v 1", "some.conf: error: nothing to import, because no virtual IP was found (virtual_ipaddress in a vrrp_instance, or --addr for ucarp). If a script starts ucarp, pass the command line shown by ps -C ucarp")]
     [InlineData("ucarp -i eth0 -a $VIP -v 1", ":1: error: --addr is $VIP, which needs shell expansion")]
     [InlineData("ucarp -i eth0 -v 1", ":1: error: --addr is missing, which cannot be used as a virtual IP")]
-    public async Task What_nobody_could_serve_is_refused_with_its_line(string text, string problem)
+    public async Task Invalid_router_configuration_exits_65_and_reports_the_error_location(string text, string problem)
     {
-        var run = await Run("import", await File("some.conf", text), "--nodes", "lb1=10.0.0.1,lb2=10.0.0.2");
+        var run = await Run("import", await WriteFile("some.conf", text), "--nodes", "lb1=10.0.0.1,lb2=10.0.0.2");
 
         Assert.Equal(65, run.ExitCode);
         Assert.Contains(problem, run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Without_names_the_option_is_proposed_with_what_is_known()
+    public async Task Missing_nodes_option_is_suggested_with_the_known_names_and_addresses()
     {
-        var run = await Run("import", await File("keepalived.conf", Keepalived));
+        var run = await Run("import", await WriteFile("keepalived.conf", Keepalived));
 
         Assert.Equal(65, run.ExitCode);
         Assert.Contains("specify them with --nodes lb1=10.0.0.1,NAME2=10.0.0.2", run.Error, StringComparison.Ordinal);

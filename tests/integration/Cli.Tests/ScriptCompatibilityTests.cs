@@ -19,7 +19,7 @@ public sealed class ScriptCompatibilityTests
         foreach (var (error, logEvent) in shared)
         {
             var number = error.Code["MB".Length..];
-            var json = (await MbrRun.Of(new FakeConnector(), "explain", number, "--json")).Json;
+            var json = (await MbrRun.WithDaemons(new FakeConnector(), "explain", number, "--json")).Json;
 
             Assert.Equal(
                 [
@@ -35,7 +35,7 @@ public sealed class ScriptCompatibilityTests
     public async Task Doctor_reports_an_exclusive_resource_without_fencing_but_does_not_count_it_as_a_warning()
     {
         using var scratch = new Scratch();
-        await MbrRun.Of(new FakeConnector(), "key", "generate", "--out", scratch["web.key"]);
+        await MbrRun.WithDaemons(new FakeConnector(), "key", "generate", "--out", scratch["web.key"]);
         await File.WriteAllTextAsync(scratch["m.yaml"], """
             cluster: web
             key_file: web.key
@@ -49,7 +49,7 @@ public sealed class ScriptCompatibilityTests
         var daemon = Environment.GetEnvironmentVariable("MEMBERSHIPD") ?? SourceTree.Daemon;
         var setup = new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = daemon }, Time = TimeProvider.System };
 
-        var run = await MbrRun.With(
+        var run = await MbrRun.WithSetup(
             setup, "doctor", "--config", scratch["m.yaml"], "--state-dir", scratch["state"], "--node", "n1", "--json");
 
         Assert.Equal(("ok", "warning"), (StateOf("resources[0].exclusive"), StateOf("api.page")));

@@ -16,12 +16,12 @@ public sealed class ServerTests : IDisposable
     private string Socket => _scratch["api.sock"];
 
     private Task<MbrRun> Run(params string[] arguments) =>
-        MbrRun.With(new MbrSetup(new DaemonConnector(static _ => null)), [.. arguments, "--socket", Socket, .. arguments.Contains("--timeout") ? Array.Empty<string>() : ["--timeout", "30s"]]);
+        MbrRun.WithSetup(new MbrSetup(new DaemonConnector(static _ => null)), [.. arguments, "--socket", Socket, .. arguments.Contains("--timeout") ? Array.Empty<string>() : ["--timeout", "30s"]]);
 
     private Task<GrpcServer> Serve(FakeDaemon daemon) => daemon.ServeAsync(new GrpcServerSettings { SocketPath = Socket });
 
     [Fact]
-    public async Task Status_comes_over_the_socket()
+    public async Task Status_is_read_over_a_Unix_socket()
     {
         await using var server = await Serve(new FakeDaemon { Status = Clusters.Healthy() });
 
@@ -33,18 +33,18 @@ public sealed class ServerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_socket_may_be_named_from_the_folder_one_is_in()
+    public async Task Socket_path_may_be_relative_to_the_working_directory()
     {
         await using var server = await Serve(new FakeDaemon { Status = Clusters.Healthy() });
         var relative = Path.GetRelativePath(Environment.CurrentDirectory, Socket);
 
-        var run = await MbrRun.Of(new DaemonConnector(static _ => null), "status", "--socket", relative, "--timeout", "30s");
+        var run = await MbrRun.WithDaemons(new DaemonConnector(static _ => null), "status", "--socket", relative, "--timeout", "30s");
 
         Assert.Equal(("", 0), (run.Error, run.ExitCode));
     }
 
     [Fact]
-    public async Task Messages_and_receipts_come_over_the_socket()
+    public async Task Ring_messages_and_receipts_arrive_over_a_Unix_socket()
     {
         var message = new RingEvent { Message = new RingMessage { RingId = "r", Boot = "b", Seq = 1, Sender = 1 } };
         await using var server = await Serve(new FakeDaemon { Stream = { new SubscribeResponse { Events = { new RingEvent { View = Clusters.View(1, [1]) }, message, message } } } });
@@ -59,27 +59,27 @@ public sealed class ServerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_missing_socket_is_MB1201()
+    public async Task Missing_socket_fails_with_MB1201()
     {
-        await Fails(3, "MB1201", Socket);
+        await AssertStatusFails(3, "MB1201", Socket);
     }
 
     [Fact]
-    public async Task A_socket_without_a_listener_is_MB1202()
+    public async Task Socket_without_a_listener_fails_with_MB1202()
     {
         using var bound = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         bound.Bind(new UnixDomainSocketEndPoint(Socket)); // The socket is bound but never listens.
 
-        await Fails(3, "MB1202", "connection refused");
+        await AssertStatusFails(3, "MB1202", "connection refused");
     }
 
     [Fact]
-    public async Task An_ordinary_file_or_folder_is_MB1204()
+    public async Task Regular_file_or_directory_at_the_socket_path_fails_with_MB1204()
     {
         await File.WriteAllTextAsync(Socket, "");
 
-        await Fails(3, "MB1204", "a regular file");
-        var run = await MbrRun.With(new MbrSetup(new DaemonConnector(static _ => null)), "status", "--socket", _scratch.Folder);
+        await AssertStatusFails(3, "MB1204", "a regular file");
+        var run = await MbrRun.WithSetup(new MbrSetup(new DaemonConnector(static _ => null)), "status", "--socket", _scratch.Folder);
         Assert.Contains("a directory", run.Error, StringComparison.Ordinal);
     }
 
@@ -87,18 +87,18 @@ public sealed class ServerTests : IDisposable
     [InlineData("SSH-2.0-OpenSSH_9.2\r\n")]
     [InlineData("HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n")]
     [InlineData("")]
-    public async Task Another_program_behind_the_socket_is_MB1205(string greeting)
+    public async Task Socket_served_by_another_program_fails_with_MB1205(string greeting)
     {
         using var listener = Listen();
         var serving = GreetAsync(listener, greeting);
 
-        await Fails(3, "MB1205", "not a membership daemon");
+        await AssertStatusFails(3, "MB1205", "not a membership daemon");
         listener.Dispose();
         await serving;
     }
 
     [Fact]
-    public async Task A_socket_that_accepts_and_stays_silent_is_MB1206()
+    public async Task Socket_that_never_responds_times_out_with_MB1206()
     {
         using var listener = Listen();
 
@@ -110,20 +110,20 @@ public sealed class ServerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_path_that_no_socket_can_have_is_MB1006()
+    public async Task Socket_path_that_is_too_long_fails_with_MB1006()
     {
-        var run = await MbrRun.With(new MbrSetup(new DaemonConnector(static _ => null)), "status", "--socket", "/" + new string('x', 108));
+        var run = await MbrRun.WithSetup(new MbrSetup(new DaemonConnector(static _ => null)), "status", "--socket", "/" + new string('x', 108));
 
         Assert.Equal(64, run.ExitCode);
         Assert.Contains("MB1006", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_daemon_user_that_is_no_number_is_a_usage_error()
+    public async Task Non_numeric_MBR_DAEMON_UID_is_a_usage_error()
     {
         using var listener = Listen();
 
-        var run = await MbrRun.With(
+        var run = await MbrRun.WithSetup(
             new MbrSetup(new DaemonConnector(static name => name == "MBR_DAEMON_UID" ? "alice" : null)), "status", "--socket", Socket);
 
         Assert.Equal(64, run.ExitCode);
@@ -140,7 +140,7 @@ public sealed class ServerTests : IDisposable
     [InlineData(StatusCode.Internal, 1, "MB1306")]
     [InlineData(StatusCode.Unavailable, 3, "MB1208")]
     [InlineData(StatusCode.DeadlineExceeded, 6, "MB1206")]
-    public async Task Each_gRPC_status_has_its_code_and_exit_code(StatusCode status, int exitCode, string code)
+    public async Task Each_gRPC_status_maps_to_an_error_code_and_an_exit_code(StatusCode status, int exitCode, string code)
     {
         await using var server = await Serve(new FakeDaemon { Failure = FakeDaemon.Error(status, "because of the test") });
 
@@ -156,7 +156,7 @@ public sealed class ServerTests : IDisposable
         }
     }
 
-    private async Task Fails(int exitCode, string code, string text)
+    private async Task AssertStatusFails(int exitCode, string code, string text)
     {
         var run = await Run("status", "--timeout", "10s");
 

@@ -4,7 +4,7 @@ namespace Membership.Cli.Tests;
 internal static class SourceTree
 {
     /// <summary>The repository's root directory.</summary>
-    public static string Root { get; } = Find();
+    public static string Root { get; } = FindRoot();
 
     /// <summary>The launcher of the ahead-of-time compiled daemon, the form that users run. It rebuilds the daemon first if the sources are newer.</summary>
     public static string Daemon { get; } = Path.Combine(Root, "membershipd");
@@ -12,11 +12,11 @@ internal static class SourceTree
     /// <summary>The launcher of the ahead-of-time compiled <c>mbr</c>. It rebuilds <c>mbr</c> first if the sources are newer.</summary>
     public static string Mbr { get; } = Path.Combine(Root, "mbr");
 
-    private static string Find()
+    private static string FindRoot()
     {
-        for (var at = new DirectoryInfo(AppContext.BaseDirectory); at is not null; at = at.Parent)
-            if (File.Exists(Path.Combine(at.FullName, "Membership.sln")))
-                return at.FullName;
+        for (var directory = new DirectoryInfo(AppContext.BaseDirectory); directory is not null; directory = directory.Parent)
+            if (File.Exists(Path.Combine(directory.FullName, "Membership.sln")))
+                return directory.FullName;
         throw new InvalidOperationException($"no Membership.sln above {AppContext.BaseDirectory}");
     }
 }

@@ -9,10 +9,10 @@ namespace Membership.Cli.Tests;
 public sealed class StatusScreenTests
 {
     private static Task<MbrRun> Run(GetStatusResponse status, Terminal terminal, params string[] arguments) =>
-        MbrRun.With(new MbrSetup(FakeConnector.To(new FakeDaemon { Status = status })) { Terminal = terminal }, arguments);
+        MbrRun.WithSetup(new MbrSetup(FakeConnector.To(new FakeDaemon { Status = status })) { Terminal = terminal }, arguments);
 
     [Fact]
-    public async Task A_healthy_cluster_is_one_headline_and_one_row_per_node()
+    public async Task Healthy_status_shows_a_headline_and_one_row_per_node()
     {
         var run = await Run(Clusters.Healthy(), Terminal.Plain, "status");
 
@@ -32,7 +32,7 @@ public sealed class StatusScreenTests
     }
 
     [Fact]
-    public async Task A_degraded_cluster_says_what_is_missing_and_what_to_type()
+    public async Task Degraded_status_shows_the_problems_and_the_next_steps()
     {
         var run = await Run(Clusters.Degraded(), Terminal.Plain);
 
@@ -56,7 +56,7 @@ public sealed class StatusScreenTests
     }
 
     [Fact]
-    public async Task A_minority_exits_2_and_says_that_it_has_no_quorum()
+    public async Task Status_in_a_minority_partition_exits_2_and_reports_no_quorum()
     {
         var run = await Run(Clusters.NoQuorum(), Terminal.Plain, "status");
 
@@ -80,7 +80,7 @@ public sealed class StatusScreenTests
     }
 
     [Fact]
-    public async Task The_matrix_shows_one_way_links_and_says_who_is_deaf()
+    public async Task Link_matrix_shows_one_way_links_and_which_node_cannot_receive()
     {
         var run = await Run(Clusters.OneWay(), Terminal.Plain, "link", "matrix");
 
@@ -97,7 +97,7 @@ public sealed class StatusScreenTests
     }
 
     [Fact]
-    public async Task Narrow_terminals_lose_columns_and_parts_of_the_headline_from_the_right()
+    public async Task Narrow_terminal_drops_the_rightmost_columns_and_headline_parts()
     {
         var run = await Run(Clusters.Healthy(), Terminal.Plain with { Width = 50 }, "status");
 
@@ -112,32 +112,32 @@ public sealed class StatusScreenTests
     [InlineData(80, true)]
     [InlineData(60, true)]
     [InlineData(40, true)]
-    public async Task No_line_is_wider_than_the_terminal_and_none_is_broken_within_a_word(int width, bool hasColour)
+    public async Task Lines_wrap_to_the_terminal_width_without_splitting_words(int width, bool hasColour)
     {
-        var whole = await Run(Clusters.NoQuorum(), Terminal.Plain, "status");
+        var unwrapped = await Run(Clusters.NoQuorum(), Terminal.Plain, "status");
         var run = await Run(Clusters.NoQuorum(), Terminal.Plain with { Width = width, HasColour = hasColour }, "status");
 
         var lines = Regex.Replace(run.Output, "\e\\[[0-9;]*m", "").Split('\n');
         Assert.All(lines, line => Assert.True(line.Length <= width && line == line.TrimEnd(), $"\"{line}\""));
         string Problems(IEnumerable<string> all) => string.Join(' ', string.Join(' ', all.SkipWhile(static line => !line.Contains('✖', StringComparison.Ordinal)).Skip(1).TakeWhile(static line => line.Length > 0)).Split([' ', '·'], StringSplitOptions.RemoveEmptyEntries));
-        Assert.Equal(Problems(whole.Output.Split('\n')), Problems(lines));
+        Assert.Equal(Problems(unwrapped.Output.Split('\n')), Problems(lines));
     }
 
     [Fact]
-    public void A_screen_that_is_too_high_keeps_its_head_the_latest_lines_and_its_foot()
+    public void Screen_taller_than_the_terminal_keeps_its_header_latest_lines_and_footer()
     {
         var terminal = Terminal.Plain with { Width = 20, Height = 6 };
-        var (screen, foot) = (new Screen(terminal), new Screen(terminal));
-        foot.AddLine(new Span("foot"));
+        var (screen, footer) = (new Screen(terminal), new Screen(terminal));
+        footer.AddLine(new Span("foot"));
         screen.AddLine(new Span("head"));
-        screen.AddMostRecent(Enumerable.Range(1, 9).Select(static number => (IReadOnlyList<Span>)[new Span($" {number} happened just now, or so")]), foot.Height);
-        screen.Append(foot);
-        var low = new Screen(terminal with { Height = 2 });
-        foreach (var line in (string[])["one", "two", "three"]) low.AddLine(new Span(line));
-        low.Append(foot);
+        screen.AddMostRecent(Enumerable.Range(1, 9).Select(static number => (IReadOnlyList<Span>)[new Span($" {number} happened just now, or so")]), footer.Height);
+        screen.Append(footer);
+        var shortScreen = new Screen(terminal with { Height = 2 });
+        foreach (var line in (string[])["one", "two", "three"]) shortScreen.AddLine(new Span(line));
+        shortScreen.Append(footer);
 
         Assert.Equal("head\n 8 happened just\n now, or so\n 9 happened just\n now, or so\nfoot\n", screen.ToString().Replace("\n   ", "\n ", StringComparison.Ordinal));
-        Assert.Equal("one\nfoot\n", low.ToString());
+        Assert.Equal("one\nfoot\n", shortScreen.ToString());
     }
 
     [Fact]
@@ -151,7 +151,7 @@ public sealed class StatusScreenTests
     }
 
     [Fact]
-    public async Task Colour_changes_no_word()
+    public async Task Colour_does_not_change_the_text()
     {
         var plain = await Run(Clusters.Degraded(), Terminal.Plain, "status");
         var coloured = await Run(Clusters.Degraded(), Terminal.Plain with { HasColour = true }, "status");
@@ -162,7 +162,7 @@ public sealed class StatusScreenTests
     }
 
     [Fact]
-    public async Task Colours_can_be_read_on_white_and_on_black()
+    public async Task Colours_have_enough_contrast_on_white_and_black_backgrounds()
     {
         var run = await Run(Clusters.Degraded(), Terminal.Plain with { HasColour = true }, "status");
         var minority = await Run(Clusters.NoQuorum(), Terminal.Plain with { HasColour = true }, "status");
@@ -177,8 +177,8 @@ public sealed class StatusScreenTests
     {
         double[] levels = [0, 95, 135, 175, 215, 255];
         double Linear(int index) => Math.Pow(((levels[index] / 255) + 0.055) / 1.055, 2.4);
-        var at = colour - 16;
-        return (0.2126 * Linear(at / 36)) + (0.7152 * Linear(at / 6 % 6)) + (0.0722 * Linear(at % 6));
+        var cubeIndex = colour - 16;
+        return (0.2126 * Linear(cubeIndex / 36)) + (0.7152 * Linear(cubeIndex / 6 % 6)) + (0.0722 * Linear(cubeIndex % 6));
     }
 
     [Theory]
@@ -187,7 +187,7 @@ public sealed class StatusScreenTests
     [InlineData("dumb", null, false, false, false)]
     [InlineData(null, null, false, false, false)]
     [InlineData("xterm-256color", null, true, false, false)]
-    public void No_colour_and_no_redrawing_where_the_surroundings_forbid_it(string? term, string? noColor, bool redirected, bool live, bool colour)
+    public void Colour_and_redrawing_depend_on_TERM_NO_COLOR_and_redirection(string? term, string? noColor, bool redirected, bool live, bool colour)
     {
         var terminal = Terminal.Create(redirected, 80, name => name switch { "TERM" => term, "NO_COLOR" => noColor, "LANG" => "C.UTF-8", _ => null });
 
@@ -202,7 +202,7 @@ public sealed class StatusScreenTests
     [InlineData("n\u202e1", "n\\u202e1")]
     [InlineData("n\u009b1", "n\\x9b1")]
     [InlineData("knötchen", "knötchen")]
-    public async Task Names_cannot_drive_the_terminal(string name, string shown)
+    public async Task Control_characters_in_names_are_escaped(string name, string shown)
     {
         var status = Clusters.NoQuorum();
         status.Cluster = name;
@@ -234,7 +234,7 @@ public sealed class StatusScreenTests
     }
 
     [Fact]
-    public async Task Fault_injection_is_shown_also_when_healthy()
+    public async Task Fault_injection_is_shown_once_even_if_the_cluster_is_healthy()
     {
         var status = Clusters.Healthy();
         status.FaultInjection = true;
@@ -249,41 +249,41 @@ public sealed class StatusScreenTests
     }
 
     [Fact]
-    public async Task The_three_states_have_three_symbols_also_in_ascii()
+    public async Task Each_cluster_state_has_its_own_symbol_in_Unicode_and_ASCII()
     {
         GetStatusResponse[] states = [Clusters.Healthy(), Clusters.Degraded(), Clusters.NoQuorum()];
 
-        var drawn = await Task.WhenAll(states.Select(static state => Run(state, Terminal.Plain, "status")));
+        var unicode = await Task.WhenAll(states.Select(static state => Run(state, Terminal.Plain, "status")));
         var ascii = await Task.WhenAll(states.Select(static state => Run(state, Terminal.Plain with { HasUnicode = false }, "status")));
 
-        Assert.Equal(["●", "▲", "✖"], drawn.Select(static run => run.Output[6..7]));
+        Assert.Equal(["●", "▲", "✖"], unicode.Select(static run => run.Output[6..7]));
         Assert.Equal(["*", "!", "x"], ascii.Select(static run => run.Output[6..7]));
     }
 
     [Fact]
-    public async Task Status_never_waits_longer_than_its_limit_for_connecting_and_reading_together()
+    public async Task Status_times_out_if_the_daemon_connects_but_never_responds()
     {
         var silent = new FakeDaemon(); // Accepts the connection immediately and never responds.
         var started = System.Diagnostics.Stopwatch.StartNew();
 
-        var run = await MbrRun.With(new MbrSetup(FakeConnector.To(silent)) { Time = TimeProvider.System }, "status", "--timeout", "200ms");
+        var run = await MbrRun.WithSetup(new MbrSetup(FakeConnector.To(silent)) { Time = TimeProvider.System }, "status", "--timeout", "200ms");
 
         Assert.Equal(6, run.ExitCode);
         Assert.True(started.ElapsedMilliseconds >= 150);   // The command waited for its timeout and then returned.
     }
 
     [Fact]
-    public async Task A_watched_screen_keeps_the_last_views_and_verdicts_below()
+    public async Task Status_watch_lists_the_latest_views_and_quorum_changes_below_the_status()
     {
         using var interrupt = new CancellationTokenSource();
         var daemon = new FakeDaemon { Status = Clusters.Healthy() };
         for (ulong revision = 1; revision <= 12; revision++)
             daemon.Views.Add(Clusters.View(revision, [1, 2]));
-        daemon.Verdicts.Add(new Quorum { Quorate = true, Votes = 5, VotesNeeded = 3, VotesExpected = 5, Reason = "all\e[2J", Revision = 1 });
+        daemon.QuorumStates.Add(new Quorum { Quorate = true, Votes = 5, VotesNeeded = 3, VotesExpected = 5, Reason = "all\e[2J", Revision = 1 });
         using var output = new LockedStream();
         var host = new CliHost(Stream.Null, output, Stream.Null) { Connector = FakeConnector.To(daemon), Time = new StoppedClock() };
         var run = Mbr.RunAsync(["status", "--watch"], host, interrupt.Token);
-        await output.UntilAsync("view 53 ", "quorum QUORATE 5/5");
+        await output.WaitForTextAsync("view 53 ", "quorum QUORATE 5/5");
         await interrupt.CancelAsync();
 
         Assert.Equal(0, await run);
@@ -294,11 +294,11 @@ public sealed class StatusScreenTests
     }
 
     [Fact]
-    public async Task A_watch_goes_on_where_the_daemon_offers_no_verdicts_and_ends_with_its_stream_of_views()
+    public async Task Status_watch_works_without_a_quorum_stream_and_fails_when_the_view_stream_ends()
     {
         var daemon = new FakeDaemon { Status = Clusters.Healthy(), Views = { Clusters.View(1, [1, 2]), Clusters.View(2, [1]) }, StreamsEnd = true };
 
-        var run = await MbrRun.Of(FakeConnector.To(daemon), "status", "--watch", "--json");
+        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "status", "--watch", "--json");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Equal(2, run.JsonLines.Count);
@@ -312,13 +312,13 @@ public sealed class StatusScreenTests
         private TaskCompletionSource _written = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         /// <summary>Waits until the stream contains all the given strings.</summary>
-        public async Task UntilAsync(params string[] pieces)
+        public async Task WaitForTextAsync(params string[] pieces)
         {
             while (true)
             {
-                var more = Volatile.Read(ref _written).Task;
+                var nextWrite = Volatile.Read(ref _written).Task;
                 if (pieces.All(piece => System.Text.Encoding.UTF8.GetString(ToArray()).Contains(piece, StringComparison.Ordinal))) return;
-                await more.WaitAsync(TimeSpan.FromSeconds(30));
+                await nextWrite.WaitAsync(TimeSpan.FromSeconds(30));
             }
         }
 

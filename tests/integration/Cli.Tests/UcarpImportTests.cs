@@ -30,8 +30,8 @@ public sealed class UcarpImportTests : IDisposable
     private async Task<MbrRun> Run(string text, string? script = null)
     {
         await File.WriteAllTextAsync(_scratch["old"], text);
-        var machine = new LocalHost("gate1", [], static _ => false) { ReadText = path => path == "/etc/vip-up.sh" ? script : null };
-        return await MbrRun.With(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System, Machine = machine }, "config", "import", _scratch["old"], "--nodes", "gate1=10.0.0.1,gate2=10.0.0.2");
+        var host = new LocalHost("gate1", [], static _ => false) { ReadText = path => path == "/etc/vip-up.sh" ? script : null };
+        return await MbrRun.WithSetup(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System, Host = host }, "config", "import", _scratch["old"], "--nodes", "gate1=10.0.0.1,gate2=10.0.0.2");
     }
 
     [Theory]
@@ -40,7 +40,7 @@ public sealed class UcarpImportTests : IDisposable
     [InlineData("exec /sbin/ifconfig $1:254 $2 netmask 255.255.0.0 up", "address: \"10.0.0.100/16\", interface: \"eth0\"")]
     [InlineData("ip addr add $2/24 dev $1 && ip addr add 172.16.0.9/16 dev eth1", "name: \"10.0.0.100-2\", type: ip, address: \"172.16.0.9/16\", interface: \"eth1\", with: \"10.0.0.100\"")]
     [InlineData("ip=$2\nif [[ ! $ip =~ / ]]; then\n  ip=$ip/32\nfi\nif ! ip addr show $1 | grep -wq $ip; then\n  ip addr add $ip dev $1\nfi", "address: \"10.0.0.100/32\", interface: \"eth0\"")]
-    public async Task The_up_script_says_what_the_machine_gets(string script, string expected)
+    public async Task Virtual_IP_and_interface_are_read_from_the_up_script(string script, string expected)
     {
         var run = await Run($"{Command} -u /etc/vip-up.sh\n", script);
 
@@ -53,12 +53,12 @@ public sealed class UcarpImportTests : IDisposable
     [InlineData("ip addr add $2/24 dev $1\nsystemctl start squid", "address: \"10.0.0.100/24\"", "action needed: /etc/vip-up.sh: the script does more than configure addresses")]
     [InlineData("ip addr add 10.0.0.200/24 dev $1", "address: \"10.0.0.200/24\"", "action needed: --addr is 10.0.0.100, but /etc/vip-up.sh sets 10.0.0.200/24")]
     [InlineData(null, "address: \"10.0.0.100\", interface", "action needed: /etc/vip-up.sh: the cluster configures the virtual IP itself. If the script does more")]
-    public async Task What_the_script_does_beside_it_is_for_the_operator_to_decide(string? script, string expected, string question)
+    public async Task Up_script_that_does_more_differs_or_is_unreadable_is_reported_as_action_needed(string? script, string expected, string expectedNote)
     {
         var run = await Run($"{Command} -u /etc/vip-up.sh\n", script);
 
         Assert.Contains(expected, run.Output, StringComparison.Ordinal);
-        Assert.Contains(question, run.Error, StringComparison.Ordinal);
+        Assert.Contains(expectedNote, run.Error, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -67,9 +67,9 @@ public sealed class UcarpImportTests : IDisposable
     [InlineData("  ucarp-master on\n", "address: \"10.0.0.100/32\"", "prefer: [\"gate1\"], failback: always", true)]
     [InlineData("  ucarp-master no\n", "address: \"10.0.0.100/32\"", "failback: always", false)]
     [InlineData("  ucarp-master 0\n", "address: \"10.0.0.100/32\"", "failback: always", false)]
-    public async Task Words_of_interfaces_are_read_as_the_script_of_Debian_reads_them(string more, string expected, string policy, bool hasPolicy)
+    public async Task Ucarp_options_in_the_interfaces_file_are_interpreted_as_on_Debian(string extra, string expected, string policy, bool hasPolicy)
     {
-        var run = await Run(Interfaces.Replace("  ucarp-vid 1\n", $"  ucarp-vid 1\n{more}", StringComparison.Ordinal));
+        var run = await Run(Interfaces.Replace("  ucarp-vid 1\n", $"  ucarp-vid 1\n{extra}", StringComparison.Ordinal));
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.Contains(expected, run.Output, StringComparison.Ordinal);
@@ -78,7 +78,7 @@ public sealed class UcarpImportTests : IDisposable
     }
 
     [Fact]
-    public async Task The_address_of_the_stanza_counts_where_the_two_differ()
+    public async Task Interface_stanza_address_takes_precedence_over_ucarp_vip()
     {
         var run = await Run(Interfaces.Replace("address 10.0.0.100", "address 10.0.0.111", StringComparison.Ordinal));
 
@@ -87,12 +87,12 @@ public sealed class UcarpImportTests : IDisposable
     }
 
     [Fact]
-    public async Task A_machine_that_serves_the_address_knows_its_network()
+    public async Task Prefix_length_and_interface_come_from_the_host_that_holds_the_virtual_IP()
     {
         await File.WriteAllTextAsync(_scratch["old"], Command);
-        var machine = new LocalHost("gate1", [new LocalAddress("eth0.7", IPAddress.Parse("10.0.0.100"), 29)], static _ => false);
+        var host = new LocalHost("gate1", [new LocalAddress("eth0.7", IPAddress.Parse("10.0.0.100"), 29)], static _ => false);
 
-        var run = await MbrRun.With(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System, Machine = machine }, "config", "import", _scratch["old"], "--nodes", "gate1=10.0.0.1,gate2=10.0.0.2");
+        var run = await MbrRun.WithSetup(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System, Host = host }, "config", "import", _scratch["old"], "--nodes", "gate1=10.0.0.1,gate2=10.0.0.2");
 
         Assert.Contains("address: \"10.0.0.100/29\", interface: \"eth0.7\"", run.Output, StringComparison.Ordinal);
     }
@@ -100,9 +100,9 @@ public sealed class UcarpImportTests : IDisposable
     [Theory]
     [InlineData("-u /etc/vip-up.sh -d /etc/vip-down.sh -x 24", "run this on the node that held the address: /etc/vip-down.sh eth0 10.0.0.100 24")]
     [InlineData("", "run this on the node that held the address: ip address delete 10.0.0.100 dev eth0")]
-    public async Task Without_shutdown_the_address_stays_behind_and_the_way_to_remove_it_is_told(string more, string expected)
+    public async Task Without_the_shutdown_option_the_import_explains_how_to_remove_the_leftover_virtual_IP(string extra, string expected)
     {
-        var run = await Run($"{Command.Replace(" -z", "", StringComparison.Ordinal)} {more}\n");
+        var run = await Run($"{Command.Replace(" -z", "", StringComparison.Ordinal)} {extra}\n");
 
         Assert.Contains(expected, run.Error, StringComparison.Ordinal);
     }
@@ -116,7 +116,7 @@ public sealed class UcarpImportTests : IDisposable
     [InlineData("--adv=3", 65, "error: --adv is not a ucarp option")]     // The prefix is ambiguous: advbase or advskew.
     [InlineData("-q", 65, "error: -q is not a ucarp option")]
     [InlineData("-r often", 65, "error: --deadratio is often, but must be a number")]
-    public async Task Every_option_is_taken_answered_or_refused(string option, int exitCode, string expected)
+    public async Task Ucarp_option_without_an_equivalent_is_reported_and_an_invalid_one_is_rejected(string option, int exitCode, string expected)
     {
         var run = await Run($"{Command} {option}\n");
 

@@ -5,26 +5,26 @@ namespace Membership.Cli.Tests;
 /// <summary>Tests the simulation request that <c>mbr whatif</c> sends and how the command prints the result.</summary>
 public sealed class WhatIfTests
 {
-    private static readonly ResourceTable Now = new()
+    private static readonly ResourceTable CurrentResources = new()
     {
         Quorate = true,
         Resources = { new ResourceStatus { Name = "web", State = ResourceState.Running, Owner = 1 }, new ResourceStatus { Name = "a<b", State = ResourceState.Running, Owner = 2 } },
         Nodes = { new ResourceNode { Node = 1, Name = "n1", Present = true }, new ResourceNode { Node = 2, Name = "n2", Present = true } },
     };
 
-    private static FakeDaemon Daemon(Func<SimulateRequest, SimulateResponse> answer) => new() { Status = Clusters.Healthy(), Resources = Now, WhatIf = answer };
+    private static FakeDaemon CreateDaemon(Func<SimulateRequest, SimulateResponse> simulate) => new() { Status = Clusters.Healthy(), Resources = CurrentResources, WhatIf = simulate };
 
     [Fact]
-    public async Task All_that_is_supposed_is_asked_in_its_order()
+    public async Task All_simulated_events_are_sent_in_command_line_order()
     {
-        SimulateRequest? asked = null;
-        var daemon = Daemon(request =>
+        SimulateRequest? received = null;
+        var daemon = CreateDaemon(request =>
         {
-            asked = request;
+            received = request;
             return new SimulateResponse { Quorate = true, Members = { 1, 2 }, QuorumReason = "2 of 2 votes, need 2" };
         });
 
-        var run = await MbrRun.Of(FakeConnector.To(daemon), "whatif", "power", "n1,", "cable", "n2/b,", "witness,standby", "2,", "move", "web", "n2,", "stop", "web");
+        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "whatif", "power", "n1,", "cable", "n2/b,", "witness,standby", "2,", "move", "web", "n2,", "stop", "web");
 
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
         Assert.Equal(
@@ -37,13 +37,13 @@ public sealed class WhatIfTests
                     new Supposition { Act = new ActOnResourceRequest { Name = "web", Action = ResourceAction.Move, Node = 2 } }, new Supposition { Act = new ActOnResourceRequest { Name = "web", Action = ResourceAction.Stop } },
                 },
             },
-            asked);
+            received);
     }
 
     [Fact]
-    public async Task What_an_operator_can_do_stands_below_with_what_undoes_it()
+    public async Task Simulated_operator_action_prints_the_commands_to_apply_and_undo_it()
     {
-        var run = await MbrRun.Of(FakeConnector.To(Daemon(static _ => new SimulateResponse { Quorate = true, Members = { 1, 2 }, QuorumReason = "2 of 2 votes, need 2", Changes = { new SupposedChange { Name = "web", From = 1, To = 2, Reason = "node n2 has the least to do" } } })), "whatif", "standby", "n1");
+        var run = await MbrRun.WithDaemons(FakeConnector.To(CreateDaemon(static _ => new SimulateResponse { Quorate = true, Members = { 1, 2 }, QuorumReason = "2 of 2 votes, need 2", Changes = { new SupposedChange { Name = "web", From = 1, To = 2, Reason = "node n2 has the least to do" } } })), "whatif", "standby", "n1");
 
         Assert.Contains("1 service moves.", run.Output, StringComparison.Ordinal);
         Assert.Contains("To apply: mbr node standby n1", run.Output, StringComparison.Ordinal);
@@ -51,55 +51,55 @@ public sealed class WhatIfTests
     }
 
     [Fact]
-    public async Task A_file_is_asked_about_as_it_is_and_one_that_there_is_not_is_named()
+    public async Task Configuration_file_is_sent_unchanged_and_a_missing_file_exits_74()
     {
-        SupposedFile? asked = null;
-        var daemon = Daemon(request =>
+        SupposedFile? received = null;
+        var daemon = CreateDaemon(request =>
         {
-            asked = request.Suppositions[0].File;
+            received = request.Suppositions[0].File;
             return new SimulateResponse { Quorate = true, Members = { 1, 2 }, QuorumReason = "2 of 2 votes, need 2", Changes = { new SupposedChange { Name = "report", To = 2, Reason = "node n2 has the least to do" } } };
         });
         using var scratch = new Scratch();
         var file = Path.Combine(scratch.Folder, "new cluster.yaml");
         await File.WriteAllTextAsync(file, "cluster: web\n");
-        var run = await MbrRun.Of(FakeConnector.To(daemon), "whatif", "file", file);
+        var run = await MbrRun.WithDaemons(FakeConnector.To(daemon), "whatif", "file", file);
 
-        Assert.Equal((file, "cluster: web\n"), (asked!.Name, asked.Yaml.ToStringUtf8()));
+        Assert.Equal((file, "cluster: web\n"), (received!.Name, received.Yaml.ToStringUtf8()));
         Assert.Contains("1 service starts.", run.Output, StringComparison.Ordinal);
         Assert.Contains("To apply: mbr config reload", run.Output, StringComparison.Ordinal);
-        Assert.Equal(74, (await MbrRun.Of(FakeConnector.To(daemon), "whatif", "file", $"{file}.not")).ExitCode);
+        Assert.Equal(74, (await MbrRun.WithDaemons(FakeConnector.To(daemon), "whatif", "file", $"{file}.not")).ExitCode);
     }
 
     [Theory]
     [InlineData(true, false, 0)]
     [InlineData(true, true, 1)]
     [InlineData(false, true, 2)]
-    public async Task The_exit_code_says_whether_all_goes_on(bool isQuorate, bool staysDown, int code)
+    public async Task Exit_code_is_1_if_a_service_stays_down_and_2_if_quorum_is_lost(bool isQuorate, bool staysDown, int code)
     {
-        var then = new SimulateResponse { Quorate = isQuorate, Members = { 2 }, QuorumReason = "1 of 2 votes", Changes = { new SupposedChange { Name = "web", From = 1, To = staysDown ? 0U : 2, NeedsOperator = staysDown } } };
+        var response = new SimulateResponse { Quorate = isQuorate, Members = { 2 }, QuorumReason = "1 of 2 votes", Changes = { new SupposedChange { Name = "web", From = 1, To = staysDown ? 0U : 2, NeedsOperator = staysDown } } };
 
-        Assert.Equal(code, (await MbrRun.Of(FakeConnector.To(Daemon(_ => then)), "whatif", "power", "n1")).ExitCode);
+        Assert.Equal(code, (await MbrRun.WithDaemons(FakeConnector.To(CreateDaemon(_ => response)), "whatif", "power", "n1")).ExitCode);
     }
 
     [Theory]
     [InlineData("explode n1")]
     [InlineData("cable n1")]
     [InlineData("power")]
-    public async Task What_cannot_be_supposed_is_named_with_all_that_can(string words)
+    public async Task Invalid_scenario_is_a_usage_error_that_lists_the_valid_forms(string arguments)
     {
-        var run = await MbrRun.Of(FakeConnector.To(Daemon(static _ => new SimulateResponse())), ["whatif", .. words.Split(' ')]);
+        var run = await MbrRun.WithDaemons(FakeConnector.To(CreateDaemon(static _ => new SimulateResponse())), ["whatif", .. arguments.Split(' ')]);
 
         Assert.Equal(64, run.ExitCode);
         Assert.Contains("power NODE, cable NODE/LINK", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task The_picture_has_names_as_text()
+    public async Task SVG_diagram_contains_node_and_resource_names_as_escaped_text()
     {
         using var scratch = new Scratch();
         var file = scratch["then.svg"];
 
-        await MbrRun.Of(FakeConnector.To(Daemon(static _ => new SimulateResponse { Quorate = true, Members = { 2 }, QuorumReason = "1 of 2 votes", Resources = Now })), "whatif", "power", "n1", "--svg", file);
+        await MbrRun.WithDaemons(FakeConnector.To(CreateDaemon(static _ => new SimulateResponse { Quorate = true, Members = { 2 }, QuorumReason = "1 of 2 votes", Resources = CurrentResources })), "whatif", "power", "n1", "--svg", file);
 
         var svg = System.Xml.Linq.XDocument.Load(file);
         Assert.Equal(2, svg.Descendants().Count(static text => text.Value == "a<b"));

@@ -9,16 +9,16 @@ public sealed class EndpointTests
     [InlineData("https://10.0.0.1:7801, https://10.0.0.2:7801, https://10.0.0.3:7801", 3)]
     [InlineData("/run/orders,invoices/api.sock", 1)]
     [InlineData("unix:///run/a,b/api.sock", 1)]
-    public void Commas_stand_between_endpoints_and_may_be_in_a_path(string text, int count)
+    public void Commas_separate_endpoints_but_are_allowed_inside_a_socket_path(string text, int count)
     {
         var endpoint = Endpoint.Parse(text);
-        Assert.Equal(count, endpoint is Endpoint.Multiple several ? several.All.Count : 1);
+        Assert.Equal(count, endpoint is Endpoint.Multiple multiple ? multiple.All.Count : 1);
     }
 
     [Theory]
     [InlineData("https://010.0.0.1:7801")]   // The C library parses 010 as octal, which gives 8.0.0.1.
     [InlineData("http://0x7f.1:80")]
     [InlineData("https://10.0.0.1:7801, https://10.0.0.010:7801")]
-    public void An_address_that_means_another_one_is_refused(string text) =>
+    public void Octal_or_hexadecimal_ip_address_is_rejected(string text) =>
         Assert.Contains($"'{text}' is not a valid endpoint", Assert.Throws<ArgumentException>(() => Endpoint.Parse(text)).Message, StringComparison.Ordinal);
 }

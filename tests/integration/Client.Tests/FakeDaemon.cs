@@ -11,7 +11,7 @@ internal sealed class FakeDaemon : IAsyncDisposable
     private readonly string _directory = Directory.CreateTempSubdirectory("client-").FullName;
     private GrpcServer? _server;
 
-    public FakeService Service { get; private set; } = new("00000000000000a1");
+    public FakeMembershipService Service { get; private set; } = new("00000000000000a1");
 
     public FakeQuorum Quorum { get; private set; } = new("00000000000000a1");
 
@@ -33,10 +33,10 @@ internal sealed class FakeDaemon : IAsyncDisposable
         return daemon;
     }
 
-    public MembershipClient Client(Func<MembershipClientOptions, MembershipClientOptions>? change = null)
+    public MembershipClient CreateClient(Func<MembershipClientOptions, MembershipClientOptions>? configure = null)
     {
         var options = new MembershipClientOptions { Endpoint = "unix://" + SocketPath, ReconnectDelayMin = TimeSpan.FromMilliseconds(5) };
-        return MembershipClient.Create(change?.Invoke(options) ?? options);
+        return MembershipClient.Create(configure?.Invoke(options) ?? options);
     }
 
     public async Task ListenAsync()
@@ -54,24 +54,24 @@ internal sealed class FakeDaemon : IAsyncDisposable
     }
 
     /// <summary>Closes all connections and stops listening.</summary>
-    public async Task GoAsync()
+    public async Task StopAsync()
     {
         if (_server is not null) await _server.DisposeAsync();
         _server = null;
     }
 
-    public async Task RestartAsync()
+    public async Task DropConnectionsAsync()
     {
-        await GoAsync();
+        await StopAsync();
         await ListenAsync();
     }
 
-    public async Task RebornAsync(string boot)
+    public async Task RestartAsNewIncarnationAsync(string incarnationId)
     {
-        await GoAsync();
-        Service = new FakeService(boot);
-        Quorum = new FakeQuorum(boot);
-        Groups = new FakeGroups(boot);
+        await StopAsync();
+        Service = new FakeMembershipService(incarnationId);
+        Quorum = new FakeQuorum(incarnationId);
+        Groups = new FakeGroups(incarnationId);
         await ListenAsync();
     }
 
@@ -79,7 +79,7 @@ internal sealed class FakeDaemon : IAsyncDisposable
     {
         try
         {
-            await GoAsync();
+            await StopAsync();
         }
         finally
         {
@@ -89,7 +89,7 @@ internal sealed class FakeDaemon : IAsyncDisposable
 }
 
 /// <summary>A fake membership service. It keeps views and events in lists and returns receipts as the test configures them.</summary>
-internal sealed class FakeService(string boot) : MembershipService.MembershipServiceBase
+internal sealed class FakeMembershipService(string incarnationId) : MembershipService.MembershipServiceBase
 {
     private readonly Lock _gate = new();
     private readonly List<View> _views = [];
@@ -101,16 +101,16 @@ internal sealed class FakeService(string boot) : MembershipService.MembershipSer
     public int? FailMulticastAfter { get; set; }
 
     /// <summary>The payload text of messages that the service rejects.</summary>
-    public string? Refuse { get; set; }
+    public string? RejectedPayload { get; set; }
 
     /// <summary>If set, the service withholds receipts until this task completes.</summary>
     public TaskCompletionSource? HoldReceipts { get; set; }
 
     /// <summary>The last log position that the service treats as overwritten.</summary>
-    public ulong ForgottenUpTo { get; set; }
+    public ulong OverwrittenUpTo { get; set; }
 
     /// <summary>If true, a resumed stream repeats an event that the client has already received.</summary>
-    public bool Repeats { get; set; }
+    public bool SendsDuplicates { get; set; }
 
     public int MulticastRequests { get; private set; }
 
@@ -131,8 +131,8 @@ internal sealed class FakeService(string boot) : MembershipService.MembershipSer
         lock (_gate)
         {
             ulong revision = (ulong)_views.Count + 1;
-            _views.Add(new View { Id = $"1.{revision:x}.{boot[..8]}", Number = revision, Revision = revision });
-            Change();
+            _views.Add(new View { Id = $"1.{revision:x}.{incarnationId[..8]}", Number = revision, Revision = revision });
+            SignalChange();
         }
     }
 
@@ -141,23 +141,23 @@ internal sealed class FakeService(string boot) : MembershipService.MembershipSer
         lock (_gate)
         {
             ulong position = (ulong)_events.Count + 1;
-            var message = new RingMessage { RingId = $"1.{ring:x}.{boot[..8]}", Seq = position, Sender = 1, Boot = boot, Payload = ByteString.CopyFromUtf8(text) };
+            var message = new RingMessage { RingId = $"1.{ring:x}.{incarnationId[..8]}", Seq = position, Sender = 1, Boot = incarnationId, Payload = ByteString.CopyFromUtf8(text) };
             _events.Add(new RingEvent { Position = position, Message = message });
-            Change();
+            SignalChange();
         }
     }
 
     public override Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context) =>
         Failure is { } chosen ? throw chosen
-        : StatusFailure is { } failure ? throw new RpcException(failure) : Task.FromResult(new GetStatusResponse { Cluster = "fake", Boot = boot, Problems = { Problems } });
+        : StatusFailure is { } failure ? throw new RpcException(failure) : Task.FromResult(new GetStatusResponse { Cluster = "fake", Boot = incarnationId, Problems = { Problems } });
 
     public override async Task WatchViews(WatchViewsRequest request, IServerStreamWriter<WatchViewsResponse> responseStream, ServerCallContext context)
     {
         lock (_gate) WatchRequests.Add(request);
-        bool sameLife = request.Boot.Length == 0 || request.Boot == boot;
-        bool fromCurrent = !sameLife || request.AfterRevision == 0;
-        int next = fromCurrent ? Math.Max(_views.Count - 1, 0) : (int)request.AfterRevision - (Repeats ? 1 : 0);
-        await responseStream.WriteAsync(new WatchViewsResponse { Boot = boot });
+        bool isSameIncarnation = request.Boot.Length == 0 || request.Boot == incarnationId;
+        bool fromCurrent = !isSameIncarnation || request.AfterRevision == 0;
+        int next = fromCurrent ? Math.Max(_views.Count - 1, 0) : (int)request.AfterRevision - (SendsDuplicates ? 1 : 0);
+        await responseStream.WriteAsync(new WatchViewsResponse { Boot = incarnationId });
         while (true)
         {
             Task changed;
@@ -176,8 +176,8 @@ internal sealed class FakeService(string boot) : MembershipService.MembershipSer
     public override async Task Subscribe(SubscribeRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context)
     {
         if (Failure is { } chosen) throw chosen;
-        ulong next = request.AfterPosition - (Repeats && request.AfterPosition > 0 ? 1UL : 0UL);
-        await responseStream.WriteAsync(new SubscribeResponse { Boot = boot });
+        ulong next = request.AfterPosition - (SendsDuplicates && request.AfterPosition > 0 ? 1UL : 0UL);
+        await responseStream.WriteAsync(new SubscribeResponse { Boot = incarnationId });
         string ringId = "";
         while (true)
         {
@@ -186,13 +186,13 @@ internal sealed class FakeService(string boot) : MembershipService.MembershipSer
             lock (_gate)
             {
                 changed = _changed.Task;
-                if (next < ForgottenUpTo && request.AfterPosition > 0)
+                if (next < OverwrittenUpTo && request.AfterPosition > 0)
                 {
-                    response.Events.Add(new RingEvent { Cut = new Cut { Resume = ForgottenUpTo, Reason = "the client read too slowly" } });
+                    response.Events.Add(new RingEvent { Cut = new Cut { Resume = OverwrittenUpTo, Reason = "the client read too slowly" } });
                 }
                 else
                 {
-                    foreach (var known in _events[(int)next..]) response.Events.Add(LeaveOutWhatRepeats(known, ref ringId));
+                    foreach (var stored in _events[(int)next..]) response.Events.Add(OmitRepeatedFields(stored, ref ringId));
                     next = (ulong)_events.Count;
                 }
             }
@@ -205,7 +205,7 @@ internal sealed class FakeService(string boot) : MembershipService.MembershipSer
     public override async Task Multicast(
         IAsyncStreamReader<MulticastRequest> requestStream, IServerStreamWriter<MulticastResponse> responseStream, ServerCallContext context)
     {
-        int given = 0;
+        int receiptCount = 0;
         await foreach (var request in requestStream.ReadAllAsync(context.CancellationToken))
         {
             MulticastRequests++;
@@ -214,17 +214,17 @@ internal sealed class FakeService(string boot) : MembershipService.MembershipSer
             var response = new MulticastResponse();
             foreach (var payload in request.Payloads)
             {
-                if (given++ == FailMulticastAfter) break;
-                response.Receipts.Add(ReceiptFor(payload));
+                if (receiptCount++ == FailMulticastAfter) break;
+                response.Receipts.Add(CreateReceipt(payload));
             }
             await responseStream.WriteAsync(response);
-            if (given > FailMulticastAfter) throw new RpcException(new Status(StatusCode.Unavailable, "the ring thread stopped"));
+            if (receiptCount > FailMulticastAfter) throw new RpcException(new Status(StatusCode.Unavailable, "the ring thread stopped"));
         }
     }
 
-    private static RingEvent LeaveOutWhatRepeats(RingEvent known, ref string ringId)
+    private static RingEvent OmitRepeatedFields(RingEvent stored, ref string ringId)
     {
-        var sent = known.Clone();
+        var sent = stored.Clone();
         if (sent.Message.RingId == ringId)
         {
             sent.Message.RingId = "";
@@ -237,15 +237,15 @@ internal sealed class FakeService(string boot) : MembershipService.MembershipSer
         return sent;
     }
 
-    private Receipt ReceiptFor(ByteString payload)
+    private Receipt CreateReceipt(ByteString payload)
     {
-        bool refused = Refuse is not null && payload.ToStringUtf8() == Refuse;
+        bool refused = RejectedPayload is not null && payload.ToStringUtf8() == RejectedPayload;
         return refused
             ? new Receipt { Failure = "the message is not wanted" }
             : new Receipt { Counter = ++_counter, RingId = "1.1.00000000", Seq = _counter };
     }
 
-    private void Change()
+    private void SignalChange()
     {
         var changed = _changed;
         _changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -10,23 +10,23 @@ internal sealed partial class FakeGroups
 {
     private const ulong FirstPosition = 2;
 
-    private readonly List<GroupEvent> _happened = [];
+    private readonly List<GroupEvent> _events = [];
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private (RpcException? Failure, Cut? Cut) _end;   // How the watches that were open at the last EndWatches call end.
-    private int _ends;
+    private int _endCount;
 
     /// <summary>The last log position that the service treats as overwritten.</summary>
-    public ulong ForgottenUpTo { get; set; }
+    public ulong OverwrittenUpTo { get; set; }
 
     /// <summary>If true, a resumed watch repeats an event that the client has already received.</summary>
-    public bool Repeats { get; set; }
+    public bool SendsDuplicates { get; set; }
 
     /// <summary>If true, the service acts like an older daemon that cannot resume watches.</summary>
-    public bool IsOld { get; set; }
+    public bool IsOldVersion { get; set; }
 
     public List<WatchGroupRequest> WatchRequests { get; } = [];
 
-    public void Happen(string text)
+    public void Deliver(string text)
     {
         lock (_gate)
         {
@@ -35,35 +35,35 @@ internal sealed partial class FakeGroups
                 Sender = new GroupMember { Node = 2, Pid = 5, Session = 6 },
                 Payload = ByteString.CopyFromUtf8(text),
                 Size = (uint)text.Length,
-                Seq = (ulong)_happened.Count,
+                Seq = (ulong)_events.Count,
                 ViewNumber = 1,
             };
-            _happened.Add(new GroupEvent { Position = FirstPosition + (ulong)_happened.Count, Message = message });
-            Change();
+            _events.Add(new GroupEvent { Position = FirstPosition + (ulong)_events.Count, Message = message });
+            SignalChange();
         }
     }
 
     /// <summary>Disconnects all watches as too slow and reports the position from which they can resume.</summary>
-    public void CutWatches(ulong resume) => EndWatches((null, new Cut { Resume = resume, Reason = "the client read too slowly" }));
+    public void DisconnectWatches(ulong resume) => EndWatches((null, new Cut { Resume = resume, Reason = "the client read too slowly" }));
 
     /// <summary>Fails all open watch calls with the given gRPC status.</summary>
     public void EndWatches(RpcException failure) => EndWatches((failure, null));
 
     public override async Task WatchGroup(WatchGroupRequest request, IServerStreamWriter<WatchGroupResponse> responseStream, ServerCallContext context)
     {
-        int ends;
+        int endCount;
         lock (_gate)
         {
             WatchRequests.Add(request);
-            ends = _ends;
+            endCount = _endCount;
         }
-        bool resumes = request.AfterPosition > 0 && !IsOld;
-        if (resumes && request.Boot.Length > 0 && request.Boot != boot) throw Gone(0);
-        if (resumes && request.AfterPosition < ForgottenUpTo) throw Gone(ForgottenUpTo);
-        int next = resumes ? (int)(request.AfterPosition + 1 - FirstPosition) : _happened.Count;
-        if (Repeats && next > 0) next--;
-        var first = new WatchGroupResponse { Boot = IsOld ? "" : boot };
-        if (!resumes) first.Events.Add(new GroupEvent { Position = FirstPosition - 1 + (ulong)_happened.Count, Membership = new GroupMembership { Group = request.Group } });
+        bool resumes = request.AfterPosition > 0 && !IsOldVersion;
+        if (resumes && request.Boot.Length > 0 && request.Boot != incarnationId) throw CreatePositionGoneError(0);
+        if (resumes && request.AfterPosition < OverwrittenUpTo) throw CreatePositionGoneError(OverwrittenUpTo);
+        int next = resumes ? (int)(request.AfterPosition + 1 - FirstPosition) : _events.Count;
+        if (SendsDuplicates && next > 0) next--;
+        var first = new WatchGroupResponse { Boot = IsOldVersion ? "" : incarnationId };
+        if (!resumes) first.Events.Add(new GroupEvent { Position = FirstPosition - 1 + (ulong)_events.Count, Membership = new GroupMembership { Group = request.Group } });
         await responseStream.WriteAsync(first);
         for (bool isFirst = true; ;)
         {
@@ -72,20 +72,20 @@ internal sealed partial class FakeGroups
             var response = new WatchGroupResponse();
             lock (_gate)
             {
-                (changed, end) = (_changed.Task, ends == _ends ? default : _end);
-                foreach (var known in _happened[next..])
+                (changed, end) = (_changed.Task, endCount == _endCount ? default : _end);
+                foreach (var stored in _events[next..])
                 {
-                    var told = known.Clone();
-                    told.Message.RingId = isFirst ? $"1.1.{boot[..8]}" : "";
+                    var copy = stored.Clone();
+                    copy.Message.RingId = isFirst ? $"1.1.{incarnationId[..8]}" : "";
                     isFirst = false;
                     if (!request.Payloads)
                     {
-                        told.Message.Payload = ByteString.Empty;
-                        response.Sha256.Add(ByteString.CopyFrom(System.Security.Cryptography.SHA256.HashData(known.Message.Payload.Span).AsSpan(0, 8)));
+                        copy.Message.Payload = ByteString.Empty;
+                        response.Sha256.Add(ByteString.CopyFrom(System.Security.Cryptography.SHA256.HashData(stored.Message.Payload.Span).AsSpan(0, 8)));
                     }
-                    response.Events.Add(told);
+                    response.Events.Add(copy);
                 }
-                next = _happened.Count;
+                next = _events.Count;
             }
             if (end.Cut is not null) response.Events.Add(new GroupEvent { Cut = end.Cut });
             if (response.Events.Count > 0) await responseStream.WriteAsync(response);
@@ -95,7 +95,7 @@ internal sealed partial class FakeGroups
         }
     }
 
-    private static RpcException Gone(ulong oldest) =>
+    private static RpcException CreatePositionGoneError(ulong oldest) =>
         RichError.Of(StatusCode.OutOfRange, "POSITION_GONE", "events are no longer available", ("oldest_position", $"{oldest}")).ToException();
 
     private void EndWatches((RpcException? Failure, Cut? Cut) end)
@@ -103,12 +103,12 @@ internal sealed partial class FakeGroups
         lock (_gate)
         {
             _end = end;
-            _ends++;
-            Change();
+            _endCount++;
+            SignalChange();
         }
     }
 
-    private void Change()
+    private void SignalChange()
     {
         var changed = _changed;
         _changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -7,17 +7,17 @@ using Membership.V1;
 namespace Membership.Client.Tests;
 
 /// <summary>A fake group service of one daemon. Sessions join groups and send messages. All members receive events in one order, limited by their flow control credit.</summary>
-internal sealed partial class FakeGroups(string boot) : GroupService.GroupServiceBase
+internal sealed partial class FakeGroups(string incarnationId) : GroupService.GroupServiceBase
 {
     private readonly Lock _gate = new();
-    private readonly SortedDictionary<string, List<(Session Session, uint Handle)>> _groups = new(StringComparer.Ordinal);
-    private readonly List<Session> _sessions = [];
+    private readonly SortedDictionary<string, List<(FakeGroupSession Session, uint Handle)>> _groups = new(StringComparer.Ordinal);
+    private readonly List<FakeGroupSession> _sessions = [];
     private uint _lastSession;
     private ulong _seq;
     private ulong _change;
 
     /// <summary>If set, the service withholds receipts and messages until this task completes.</summary>
-    public TaskCompletionSource? Hold { get; set; }
+    public TaskCompletionSource? HoldSends { get; set; }
 
     /// <summary>If set, join requests wait until this task completes.</summary>
     public TaskCompletionSource? HoldJoins { get; set; }
@@ -28,10 +28,10 @@ internal sealed partial class FakeGroups(string boot) : GroupService.GroupServic
     public int JoinsWaiting { get; private set; }
 
     /// <summary>The payload text of messages that the service rejects with a failure receipt.</summary>
-    public string? Refuse { get; set; }
+    public string? RejectedPayload { get; set; }
 
     /// <summary>The name of a group that rejects every join.</summary>
-    public string? Closed { get; set; }
+    public string? ClosedGroup { get; set; }
 
     public ulong SendWindow { get; set; } = 1000;
 
@@ -46,46 +46,46 @@ internal sealed partial class FakeGroups(string boot) : GroupService.GroupServic
     public uint WindowBytes { get; private set; }
 
     /// <summary>The largest number of bytes that any session has had in flight, that is, sent to the client but not yet credited.</summary>
-    public long UnderWayMax { get; private set; }
+    public long InFlightBytesMax { get; private set; }
 
-    public long UnderWay
+    public long InFlightBytes
     {
         get
         {
-            lock (_gate) return _sessions.Sum(session => session.UnderWay);
+            lock (_gate) return _sessions.Sum(session => session.InFlightBytes);
         }
     }
 
-    public int MembersOf(string group)
+    public int CountMembers(string group)
     {
         lock (_gate) return _groups.TryGetValue(group, out var members) ? members.Count : 0;
     }
 
     /// <summary>Sends an event unchanged to the only session. An event with a log position counts against the flow control window.</summary>
-    public void Say(GroupEvent said)
+    public void SendEvent(GroupEvent events)
     {
         lock (_gate)
         {
-            if (said.Position > 0) _sessions.Single().Queue(said);
-            else _sessions.Single().Write(said);
+            if (events.Position > 0) _sessions.Single().Queue(events);
+            else _sessions.Single().Write(events);
         }
     }
 
     /// <summary>Sends several events to the only session in one response, ignoring the flow control window.</summary>
-    public void SayAtOnce(params GroupEvent[] said)
+    public void SendEventsInOneResponse(params GroupEvent[] events)
     {
-        lock (_gate) _sessions.Single().Out.Writer.TryWrite(new GroupResponse { Events = { said } });
+        lock (_gate) _sessions.Single().Out.Writer.TryWrite(new GroupResponse { Events = { events } });
     }
 
     /// <summary>Disconnects every session, as the daemon does with a client that does not read.</summary>
-    public void CutAll()
+    public void DisconnectAll()
     {
         lock (_gate)
         {
             foreach (var session in _sessions.ToList())
             {
-                session.Cut();
-                End(session);   // The session leaves its groups at once, even if its call stays open.
+                session.Disconnect();
+                EndSession(session);   // The session leaves its groups at once, even if its call stays open.
             }
         }
     }
@@ -104,13 +104,13 @@ internal sealed partial class FakeGroups(string boot) : GroupService.GroupServic
 
     public override async Task Session(IAsyncStreamReader<GroupRequest> requestStream, IServerStreamWriter<GroupResponse> responseStream, ServerCallContext context)
     {
-        var session = new Session();
+        var session = new FakeGroupSession();
         Task? writing = null;
         try
         {
             await foreach (var request in requestStream.ReadAllAsync(context.CancellationToken))
             {
-                if (request.RequestCase is GroupRequest.RequestOneofCase.Send && Hold is { } hold) await hold.Task.WaitAsync(context.CancellationToken);
+                if (request.RequestCase is GroupRequest.RequestOneofCase.Send && HoldSends is { } hold) await hold.Task.WaitAsync(context.CancellationToken);
                 if (request.RequestCase is GroupRequest.RequestOneofCase.Join && HoldJoins is { } joins)
                 {
                     JoinsWaiting++;
@@ -118,7 +118,7 @@ internal sealed partial class FakeGroups(string boot) : GroupService.GroupServic
                 }
                 lock (_gate) Handle(session, request);
                 if (request.RequestCase is GroupRequest.RequestOneofCase.Open) writing = responseStream.WriteAllAsync(session.Out.Reader, context.CancellationToken);
-                if (session.IsCut) break;
+                if (session.IsDisconnected) break;
             }
         }
         catch (OperationCanceledException)
@@ -127,13 +127,13 @@ internal sealed partial class FakeGroups(string boot) : GroupService.GroupServic
         }
         finally
         {
-            lock (_gate) End(session);
+            lock (_gate) EndSession(session);
         }
         session.Out.Writer.TryComplete();
         if (writing is not null) await writing;
     }
 
-    private void Handle(Session session, GroupRequest request)
+    private void Handle(FakeGroupSession session, GroupRequest request)
     {
         switch (request.RequestCase)
         {
@@ -158,20 +158,20 @@ internal sealed partial class FakeGroups(string boot) : GroupService.GroupServic
         }
     }
 
-    private void Open(Session session, OpenSession open)
+    private void Open(FakeGroupSession session, OpenSession open)
     {
         SessionsOpened++;
         WindowBytes = open.WindowBytes;
         session.Window = open.WindowBytes;
         session.Self = new GroupMember { Node = 1, Pid = 77, Session = ++_lastSession };
-        session.Noted = underWay => UnderWayMax = Math.Max(UnderWayMax, underWay);
+        session.InFlightChanged = inFlight => InFlightBytesMax = Math.Max(InFlightBytesMax, inFlight);
         _sessions.Add(session);
-        session.Write(new GroupEvent { Opened = new SessionOpened { Self = session.Self, Boot = boot, MessageBytesMax = MessageBytesMax, SendWindow = SendWindow } });
+        session.Write(new GroupEvent { Opened = new SessionOpened { Self = session.Self, Boot = incarnationId, MessageBytesMax = MessageBytesMax, SendWindow = SendWindow } });
     }
 
-    private void Join(Session session, JoinGroup join)
+    private void Join(FakeGroupSession session, JoinGroup join)
     {
-        if (join.Group == Closed)
+        if (join.Group == ClosedGroup)
         {
             session.Write(new GroupEvent { Refused = new GroupRefused { Handle = join.Handle, Reason = "GROUP_NAME", Message = "nobody may join it" } });
             return;
@@ -180,30 +180,30 @@ internal sealed partial class FakeGroups(string boot) : GroupService.GroupServic
         members.Add((session, join.Handle));
         session.Groups[join.Handle] = join.Group;
         session.WithoutOwn[join.Handle] = join.WithoutOwn;
-        Tell(join.Group, joined: session.Self, left: null, GroupReason.Join);
+        NotifyMembers(join.Group, joined: session.Self, left: null, GroupReason.Join);
     }
 
-    private void Leave(Session session, uint handle, string group, GroupReason reason)
+    private void Leave(FakeGroupSession session, uint handle, string group, GroupReason reason)
     {
         // A member receives its own leave event, unless its session has ended.
-        if (reason is GroupReason.Leave) Tell(group, joined: null, left: session.Self, reason);
+        if (reason is GroupReason.Leave) NotifyMembers(group, joined: null, left: session.Self, reason);
         _groups[group].Remove((session, handle));
-        if (reason is not GroupReason.Leave) Tell(group, joined: null, left: session.Self, reason);
+        if (reason is not GroupReason.Leave) NotifyMembers(group, joined: null, left: session.Self, reason);
     }
 
-    private void End(Session session)
+    private void EndSession(FakeGroupSession session)
     {
         _sessions.Remove(session);
         foreach (var (handle, group) in session.Groups) Leave(session, handle, group, GroupReason.ProcessDown);
         session.Groups.Clear();
     }
 
-    private void Tell(string group, GroupMember? joined, GroupMember? left, GroupReason reason)
+    private void NotifyMembers(string group, GroupMember? joined, GroupMember? left, GroupReason reason)
     {
         _change++;
         foreach (var (session, handle) in _groups[group])
         {
-            var membership = new GroupMembership { Handle = handle, Group = group, View = new View { Id = $"1.1.{boot[..8]}", Number = 1 }, Reason = reason, Change = _change };
+            var membership = new GroupMembership { Handle = handle, Group = group, View = new View { Id = $"1.1.{incarnationId[..8]}", Number = 1 }, Reason = reason, Change = _change };
             membership.Members.AddRange(_groups[group].Select(member => member.Session.Self).Where(member => !member.Equals(left)).OrderBy(member => member.Session));
             if (joined is not null) membership.Joined.Add(joined);
             if (left is not null) membership.Left.Add(left);
@@ -211,9 +211,9 @@ internal sealed partial class FakeGroups(string boot) : GroupService.GroupServic
         }
     }
 
-    private void Send(Session session, SendToGroup send, ByteString payload)
+    private void Send(FakeGroupSession session, SendToGroup send, ByteString payload)
     {
-        if (!session.Groups.TryGetValue(send.Handle, out string? group) || (Refuse is not null && payload.ToStringUtf8() == Refuse))
+        if (!session.Groups.TryGetValue(send.Handle, out string? group) || (RejectedPayload is not null && payload.ToStringUtf8() == RejectedPayload))
         {
             session.Write(new GroupEvent { Receipts = new SendReceipts { Receipts = { new Receipt { Failure = "the message is not wanted" } } } });
             return;
@@ -231,19 +231,19 @@ internal sealed partial class FakeGroups(string boot) : GroupService.GroupServic
                 Counter = _seq,
                 Level = send.Level,
                 Payload = payload,
-                RingId = member.IsFirstMessage ? $"1.1.{boot[..8]}" : "",
+                RingId = member.IsFirstMessage ? $"1.1.{incarnationId[..8]}" : "",
                 Seq = _seq,
                 ViewNumber = 1,
             };
             member.IsFirstMessage = false;
             member.Queue(new GroupEvent { Position = _seq, Message = message });
         }
-        session.Write(new GroupEvent { Receipts = new SendReceipts { Receipts = { new Receipt { Counter = _seq, RingId = $"1.1.{boot[..8]}", Seq = _seq } } } });
+        session.Write(new GroupEvent { Receipts = new SendReceipts { Receipts = { new Receipt { Counter = _seq, RingId = $"1.1.{incarnationId[..8]}", Seq = _seq } } } });
     }
 }
 
 /// <summary>One client session of <see cref="FakeGroups"/>. Guarded by that service's lock.</summary>
-internal sealed class Session
+internal sealed class FakeGroupSession
 {
     private readonly Queue<GroupEvent> _waiting = new();
 
@@ -257,13 +257,13 @@ internal sealed class Session
 
     public bool IsFirstMessage { get; set; } = true;
 
-    public bool IsCut { get; private set; }
+    public bool IsDisconnected { get; private set; }
 
     public long Window { get; set; }
 
-    public long UnderWay { get; private set; }
+    public long InFlightBytes { get; private set; }
 
-    public Action<long>? Noted { get; set; }
+    public Action<long>? InFlightChanged { get; set; }
 
     public void Write(GroupEvent groupEvent) => Out.Writer.TryWrite(new GroupResponse { Events = { groupEvent } });
 
@@ -275,23 +275,23 @@ internal sealed class Session
 
     public void GiveCredit(long bytes)
     {
-        UnderWay -= bytes;
+        InFlightBytes -= bytes;
         Pump();
     }
 
-    public void Cut()
+    public void Disconnect()
     {
-        IsCut = true;
+        IsDisconnected = true;
         Write(new GroupEvent { Cut = new Cut { Reason = "it did not read for 5 s" } });
         Out.Writer.TryComplete();
     }
 
     private void Pump()
     {
-        while (_waiting.TryPeek(out var next) && (UnderWay == 0 || UnderWay + next.CalculateSize() <= Window))
+        while (_waiting.TryPeek(out var next) && (InFlightBytes == 0 || InFlightBytes + next.CalculateSize() <= Window))
         {
-            UnderWay += next.CalculateSize();
-            Noted?.Invoke(UnderWay);
+            InFlightBytes += next.CalculateSize();
+            InFlightChanged?.Invoke(InFlightBytes);
             Write(_waiting.Dequeue());
         }
     }

@@ -4,7 +4,7 @@ using Membership.V1;
 namespace Membership.Client.Tests;
 
 /// <summary>A fake quorum service that keeps the quorum states in a list.</summary>
-internal sealed class FakeQuorum(string boot) : QuorumService.QuorumServiceBase
+internal sealed class FakeQuorum(string incarnationId) : QuorumService.QuorumServiceBase
 {
     private readonly Lock _gate = new();
     private readonly List<V1.Quorum> _records = [];
@@ -12,7 +12,7 @@ internal sealed class FakeQuorum(string boot) : QuorumService.QuorumServiceBase
 
     public List<WatchQuorumRequest> WatchRequests { get; } = [];
 
-    public void Decide(bool quorate, ulong votes)
+    public void Publish(bool quorate, ulong votes)
     {
         lock (_gate)
         {
@@ -25,9 +25,9 @@ internal sealed class FakeQuorum(string boot) : QuorumService.QuorumServiceBase
     }
 
     /// <summary>Sets for how long the latest state stays quorate and when its exclusive time begins, both in milliseconds.</summary>
-    public void Tell(long forMs, long inMs)
+    public void SetLeaseTimes(long quorateForMs, long exclusiveInMs)
     {
-        lock (_gate) (_records[^1].QuorateUntilNs, _records[^1].ExclusiveFromNs, _records[^1].QuorateForMs, _records[^1].ExclusiveInMs) = (2, 1, forMs, inMs);
+        lock (_gate) (_records[^1].QuorateUntilNs, _records[^1].ExclusiveFromNs, _records[^1].QuorateForMs, _records[^1].ExclusiveInMs) = (2, 1, quorateForMs, exclusiveInMs);
     }
 
     public override Task<GetQuorumResponse> GetQuorum(GetQuorumRequest request, ServerCallContext context)
@@ -38,9 +38,9 @@ internal sealed class FakeQuorum(string boot) : QuorumService.QuorumServiceBase
     public override async Task WatchQuorum(WatchQuorumRequest request, IServerStreamWriter<WatchQuorumResponse> responseStream, ServerCallContext context)
     {
         lock (_gate) WatchRequests.Add(request);
-        bool continues = request.AfterRevision > 0 && (request.Boot.Length == 0 || request.Boot == boot);
+        bool continues = request.AfterRevision > 0 && (request.Boot.Length == 0 || request.Boot == incarnationId);
         int next = continues ? (int)request.AfterRevision : Math.Max(_records.Count - 1, 0);
-        await responseStream.WriteAsync(new WatchQuorumResponse { Boot = boot });
+        await responseStream.WriteAsync(new WatchQuorumResponse { Boot = incarnationId });
         while (true)
         {
             Task changed;

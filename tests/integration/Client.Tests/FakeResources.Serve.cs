@@ -8,7 +8,7 @@ namespace Membership.Client.Tests;
 internal sealed partial class FakeResources
 {
     /// <summary>Yields each call once its offer has arrived.</summary>
-    public Channel<ServeCall> Programs { get; } = Channel.CreateUnbounded<ServeCall>();
+    public Channel<ServeCall> Calls { get; } = Channel.CreateUnbounded<ServeCall>();
 
     public override async Task Serve(IAsyncStreamReader<ServeRequest> requestStream, IServerStreamWriter<ServeResponse> responseStream, ServerCallContext context)
     {
@@ -16,9 +16,9 @@ internal sealed partial class FakeResources
         var offer = requestStream.Current.Offer;
         if (offer.Name != "report") throw new RpcException(new Status(StatusCode.NotFound, $"resource {offer.Name} not found"));
         using var call = new ServeCall(offer, responseStream);
-        Programs.Writer.TryWrite(call);
-        while (await requestStream.MoveNext(context.CancellationToken)) await call.TakeAsync(requestStream.Current);
-        call.End();
+        Calls.Writer.TryWrite(call);
+        while (await requestStream.MoveNext(context.CancellationToken)) await call.HandleRequestAsync(requestStream.Current);
+        call.Complete();
     }
 }
 
@@ -31,9 +31,9 @@ internal sealed class ServeCall(ServeOffer offer, IServerStreamWriter<ServeRespo
 
     public Task StopAsync(ulong hold) => WriteAsync(new ServeResponse { Stop = new ServeStop { Hold = hold } });
 
-    public async Task TakeAsync(ServeRequest request)
+    public async Task HandleRequestAsync(ServeRequest request)
     {
-        if (request.Ask is not { } ask) Keep(request);
-        else if (Time is { } time) await WriteAsync(new ServeResponse { Time = new ServeTime { Hold = ask.Hold, Sent = ask.Sent, RunMs = (uint)time.TotalMilliseconds, EndMs = (uint)time.TotalMilliseconds } });
+        if (request.Ask is not { } renewal) Enqueue(request);
+        else if (LeaseDuration is { } duration) await WriteAsync(new ServeResponse { Time = new ServeTime { Hold = renewal.Hold, Sent = renewal.Sent, RunMs = (uint)duration.TotalMilliseconds, EndMs = (uint)duration.TotalMilliseconds } });
     }
 }

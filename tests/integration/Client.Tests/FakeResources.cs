@@ -23,10 +23,10 @@ internal sealed partial class FakeResources : ResourceService.ResourceServiceBas
     public List<object> Requests { get; } = [];
 
     /// <summary>The number of watches that clients have started.</summary>
-    public int Watches { get; private set; }
+    public int WatchCount { get; private set; }
 
     /// <summary>Publishes a new resource table with the given change at the next log position.</summary>
-    public ResourceTable Step(Action<ResourceTable, ResourceStatus> change)
+    public ResourceTable UpdateTable(Action<ResourceTable, ResourceStatus> change)
     {
         lock (_gate)
         {
@@ -47,7 +47,7 @@ internal sealed partial class FakeResources : ResourceService.ResourceServiceBas
 
     public override async Task WatchResources(WatchResourcesRequest request, IServerStreamWriter<WatchResourcesResponse> responseStream, ServerCallContext context)
     {
-        lock (_gate) Watches++;
+        lock (_gate) WatchCount++;
         while (true)
         {
             Task changed;
@@ -62,7 +62,7 @@ internal sealed partial class FakeResources : ResourceService.ResourceServiceBas
     {
         if (request.Name != "web") throw new RpcException(new Status(StatusCode.NotFound, $"resource {request.Name} not found"));
         lock (_gate) Requests.Add(request);
-        var table = Step((_, web) =>
+        var table = UpdateTable((_, web) =>
         {
             if (request.Action is ResourceAction.Move) (web.State, web.Wanted, web.MovedTo) = (ResourceState.Stopping, request.Node, request.Node);
         });
@@ -72,13 +72,13 @@ internal sealed partial class FakeResources : ResourceService.ResourceServiceBas
     public override Task<SetNodeStandbyResponse> SetNodeStandby(SetNodeStandbyRequest request, ServerCallContext context)
     {
         lock (_gate) Requests.Add(request);
-        return Task.FromResult(new SetNodeStandbyResponse { Table = Step((table, _) => table.Nodes.Single(node => node.Node == request.Node).Standby = request.Standby) });
+        return Task.FromResult(new SetNodeStandbyResponse { Table = UpdateTable((table, _) => table.Nodes.Single(node => node.Node == request.Node).Standby = request.Standby) });
     }
 
     public override Task<ConfirmNodeDownResponse> ConfirmNodeDown(ConfirmNodeDownRequest request, ServerCallContext context)
     {
         lock (_gate) Requests.Add(request);
-        return Task.FromResult(new ConfirmNodeDownResponse { Table = Step((table, _) => table.Nodes.Single(node => node.Node == request.Node).ConfirmedDown = true) });
+        return Task.FromResult(new ConfirmNodeDownResponse { Table = UpdateTable((table, _) => table.Nodes.Single(node => node.Node == request.Node).ConfirmedDown = true) });
     }
 
     public override Task<ExplainResourceResponse> ExplainResource(ExplainResourceRequest request, ServerCallContext context)

@@ -10,7 +10,7 @@ public sealed class GroupOrderTests
     private static readonly Member One = new(1, 10, 1), Two = new(2, 20, 1);
 
     [Fact]
-    public async Task Clients_that_come_and_go_see_one_order_at_three_daemons()
+    public async Task Clients_joining_and_leaving_at_three_daemons_all_see_the_same_order()
     {
         const int Nodes = 3;
         await using var cluster = new LoopbackCluster(Nodes);
@@ -20,7 +20,7 @@ public sealed class GroupOrderTests
         var result = await new GroupChurn(
             node => MembershipClient.Create(new MembershipClientOptions { Endpoint = cluster.Socket(node), ConnectFor = TimeSpan.FromSeconds(30), CallTimeout = TimeSpan.FromSeconds(30), ReconnectFor = TimeSpan.Zero }), Nodes, options).RunAsync();
 
-        Assert.True(result.Disturbance is null, result.Disturbance);
+        Assert.True(result.InconclusiveReason is null, result.InconclusiveReason);
         Assert.Empty(result.Ledger.Findings);
         Assert.Equal(0, result.Ledger.Mismatches);
         Assert.Equal(result.Joins, result.Leaves);
@@ -31,46 +31,46 @@ public sealed class GroupOrderTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Run_whose_daemon_goes_away_ends_and_says_that_it_says_nothing(bool atOnce)
+    public async Task Churn_benchmark_ends_and_reports_a_disturbed_run_when_its_daemon_stops(bool stopsBeforeStart)
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        if (atOnce) await daemon.GoAsync();
+        if (stopsBeforeStart) await daemon.StopAsync();
         var options = new ChurnOptions(Groups: 4, Clients: 3, TimeSpan.FromMinutes(5), Seed: 7) { GroupsPerClient = 2 };
 
-        var running = new GroupChurn(_ => daemon.Client(client => client with { ReconnectFor = TimeSpan.Zero }), 1, options).RunAsync();
-        while (!atOnce && !running.IsCompleted && daemon.Groups.SessionsOpened < 1 + options.Clients) await Task.Delay(5);   // One session for the observer and one for each client.
-        await daemon.GoAsync();
+        var running = new GroupChurn(_ => daemon.CreateClient(client => client with { ReconnectFor = TimeSpan.Zero }), 1, options).RunAsync();
+        while (!stopsBeforeStart && !running.IsCompleted && daemon.Groups.SessionsOpened < 1 + options.Clients) await Task.Delay(5);   // One session for the observer and one for each client.
+        await daemon.StopAsync();
         var result = await running.WaitAsync(TimeSpan.FromSeconds(60));
 
-        Assert.NotNull(result.Disturbance);
-        Assert.Contains(atOnce ? "an observer could not join" : "Groups:", result.Disturbance, StringComparison.Ordinal);
+        Assert.NotNull(result.InconclusiveReason);
+        Assert.Contains(stopsBeforeStart ? "an observer could not join" : "Groups:", result.InconclusiveReason, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Two_members_that_saw_two_messages_in_another_order_are_found()
+    public void Order_checker_detects_two_members_that_saw_messages_in_different_orders()
     {
-        var ledger = new OrderLedger();
-        var (first, second) = (new OrderWitness(ledger, "g"), new OrderWitness(ledger, "g"));
-        foreach (var update in new GroupUpdate[] { Changed(1, One, Two), Message(5, "a"), Message(6, "b") }) first.See(update);
+        var ledger = new OrderChecker();
+        var (first, second) = (new MemberEventRecorder(ledger, "g"), new MemberEventRecorder(ledger, "g"));
+        foreach (var update in new GroupUpdate[] { Changed(1, One, Two), Message(5, "a"), Message(6, "b") }) first.Record(update);
 
-        foreach (var update in new GroupUpdate[] { Changed(1, One, Two), Message(6, "b"), Message(5, "a") }) second.See(update);
+        foreach (var update in new GroupUpdate[] { Changed(1, One, Two), Message(6, "b"), Message(5, "a") }) second.Record(update);
 
         Assert.Equal(2, ledger.Mismatches);
         Assert.Contains("for one member it follows change 1, for another message", ledger.Findings[1], StringComparison.Ordinal);
     }
 
     [Fact]
-    public void A_member_that_missed_a_change_or_was_told_another_one_is_found_and_one_that_came_later_is_not()
+    public void Order_checker_detects_a_missed_or_different_membership_change_but_accepts_a_late_joiner()
     {
-        var ledger = new OrderLedger();
-        OrderWitness full = new(ledger, "g"), late = new(ledger, "g"), missing = new(ledger, "g"), other = new(ledger, "g");
-        foreach (var update in new[] { Changed(1, One), Changed(2, One, Two), Changed(3, Two) }) full.See(update);
+        var ledger = new OrderChecker();
+        MemberEventRecorder full = new(ledger, "g"), late = new(ledger, "g"), missing = new(ledger, "g"), other = new(ledger, "g");
+        foreach (var update in new[] { Changed(1, One), Changed(2, One, Two), Changed(3, Two) }) full.Record(update);
 
-        foreach (var update in new[] { Changed(2, One, Two), Changed(3, Two) }) late.See(update);
+        foreach (var update in new[] { Changed(2, One, Two), Changed(3, Two) }) late.Record(update);
         Assert.Equal(0, ledger.Mismatches);
-        foreach (var update in new[] { Changed(1, One), Changed(3, Two) }) missing.See(update);
+        foreach (var update in new[] { Changed(1, One), Changed(3, Two) }) missing.Record(update);
         Assert.Equal(1, ledger.Mismatches);
-        other.See(Changed(2, One));
+        other.Record(Changed(2, One));
         Assert.Equal(2, ledger.Mismatches);
     }
 

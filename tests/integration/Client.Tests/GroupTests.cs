@@ -6,19 +6,19 @@ namespace Membership.Client.Tests;
 
 public sealed class GroupTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(20);
 
     [Fact]
-    public async Task Members_see_changes_and_messages_in_one_order()
+    public async Task Members_see_membership_changes_and_messages_in_the_same_order()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var first = daemon.Client();
-        await using var second = daemon.Client();
+        await using var first = daemon.CreateClient();
+        await using var second = daemon.CreateClient();
         await using var one = await first.JoinAsync("orders");
         await using var two = await second.JoinAsync("orders");
 
-        var receipt = await one.SendAsync(Bytes("a"), DeliveryLevel.Safe).WaitAsync(Patience);
-        await two.SendAsync(Bytes("b")).WaitAsync(Patience);
+        var receipt = await one.SendAsync(Bytes("a"), DeliveryLevel.Safe).WaitAsync(TestTimeout);
+        await two.SendAsync(Bytes("b")).WaitAsync(TestTimeout);
         var seenByOne = await ReadAsync(one, 4);
         var seenByTwo = await ReadAsync(two, 3);
 
@@ -34,11 +34,11 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public async Task Disposing_leaves_and_the_others_see_it()
+    public async Task Disposing_a_group_leaves_it_and_the_other_members_are_notified()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var first = daemon.Client();
-        await using var second = daemon.Client();
+        await using var first = daemon.CreateClient();
+        await using var second = daemon.CreateClient();
         await using var one = await first.JoinAsync("orders");
         var two = await second.JoinAsync("orders");
         var unfinished = two.SendAsync(Bytes("last words"));
@@ -46,7 +46,7 @@ public sealed class GroupTests
         await two.DisposeAsync();
 
         await unfinished.WaitAsync(TimeSpan.FromSeconds(10));   // Disposal must have completed the send, because nothing else can now.
-        Assert.Equal(1, daemon.Groups.MembersOf("orders"));
+        Assert.Equal(1, daemon.Groups.CountMembers("orders"));
         var seen = await ReadAsync(one, 4);
         Assert.Equal(["+1 =1", "+1 =2", "last words", "-1 =1"], seen.Select(Describe));
         Assert.Equal(GroupReason.Leave, Assert.IsType<GroupUpdate.MembersChanged>(seen[3]).Reason);
@@ -58,15 +58,15 @@ public sealed class GroupTests
     public async Task Disposing_the_client_leaves_all_its_groups()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var watcher = daemon.Client();
+        await using var watcher = daemon.CreateClient();
         await using var seen = await watcher.JoinAsync("b");
-        var client = daemon.Client();
+        var client = daemon.CreateClient();
         await client.JoinAsync("a");
         await client.JoinAsync("b");
 
         await client.DisposeAsync();
 
-        Assert.Equal((0, 1), (daemon.Groups.MembersOf("a"), daemon.Groups.MembersOf("b")));
+        Assert.Equal((0, 1), (daemon.Groups.CountMembers("a"), daemon.Groups.CountMembers("b")));
         var changes = await ReadAsync(seen, 3);
         Assert.Equal(GroupReason.Leave, ((GroupUpdate.MembersChanged)changes[2]).Reason);
         await Assert.ThrowsAsync<ObjectDisposedException>(() => client.JoinAsync("a"));
@@ -76,10 +76,10 @@ public sealed class GroupTests
     public async Task Several_groups_share_one_stream()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
-        var groups = await Task.WhenAll(Enumerable.Range(0, 20).Select(number => client.JoinAsync($"g{number:d2}"))).WaitAsync(Patience);
+        await using var client = daemon.CreateClient();
+        var groups = await Task.WhenAll(Enumerable.Range(0, 20).Select(number => client.JoinAsync($"g{number:d2}"))).WaitAsync(TestTimeout);
 
-        await Task.WhenAll(groups.Select(group => group.SendAsync(Bytes(group.Name)))).WaitAsync(Patience);
+        await Task.WhenAll(groups.Select(group => group.SendAsync(Bytes(group.Name)))).WaitAsync(TestTimeout);
 
         Assert.Equal(1, daemon.Groups.SessionsOpened);
         foreach (var group in groups) Assert.Equal(["+1 =1", group.Name], (await ReadAsync(group, 2)).Select(Describe));
@@ -87,10 +87,10 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public async Task Group_can_be_joined_again_after_it_was_left_but_not_twice_at_once()
+    public async Task Group_can_be_rejoined_after_leaving_but_not_joined_twice_by_one_client()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
         var group = await client.JoinAsync("orders");
 
         var twice = await Assert.ThrowsAsync<MembershipException>(() => client.JoinAsync("orders"));
@@ -102,91 +102,91 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public async Task Refused_join_is_a_typed_failure_and_other_groups_are_unaffected()
+    public async Task Rejected_join_throws_a_typed_exception_and_other_groups_are_unaffected()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Groups.Closed = "closed";
-        await using var client = daemon.Client();
+        daemon.Groups.ClosedGroup = "closed";
+        await using var client = daemon.CreateClient();
         await using var open = await client.JoinAsync("open");
 
-        var refused = await Assert.ThrowsAsync<MembershipException>(() => client.JoinAsync("closed").WaitAsync(Patience));
+        var refused = await Assert.ThrowsAsync<MembershipException>(() => client.JoinAsync("closed").WaitAsync(TestTimeout));
 
         Assert.Equal(MembershipReason.Invalid, refused.Reason);
         Assert.False(refused.IsTransient);
         Assert.Contains("nobody may join it", refused.Message, StringComparison.Ordinal);
-        await open.SendAsync(Bytes("still here")).WaitAsync(Patience);
+        await open.SendAsync(Bytes("still here")).WaitAsync(TestTimeout);
     }
 
     [Fact]
-    public async Task Own_messages_do_not_come_back_when_not_wanted()
+    public async Task WithoutOwnMessages_suppresses_delivery_to_the_sender()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var first = daemon.Client();
-        await using var second = daemon.Client();
+        await using var first = daemon.CreateClient();
+        await using var second = daemon.CreateClient();
         await using var one = await first.JoinAsync("orders", new GroupOptions { WithoutOwnMessages = true });
         await using var two = await second.JoinAsync("orders");
 
-        await one.SendAsync(Bytes("mine")).WaitAsync(Patience);
-        await two.SendAsync(Bytes("yours")).WaitAsync(Patience);
+        await one.SendAsync(Bytes("mine")).WaitAsync(TestTimeout);
+        await two.SendAsync(Bytes("yours")).WaitAsync(TestTimeout);
 
         Assert.Equal(["+1 =1", "+1 =2", "yours"], (await ReadAsync(one, 3)).Select(Describe));
     }
 
     [Fact]
-    public async Task Joining_fails_at_once_when_nobody_listens()
+    public async Task Join_fails_immediately_when_the_daemon_is_not_running()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await daemon.GoAsync();
-        await using var client = daemon.Client();
+        await daemon.StopAsync();
+        await using var client = daemon.CreateClient();
 
-        var failure = await Assert.ThrowsAsync<MembershipException>(() => client.JoinAsync("orders").WaitAsync(Patience));
+        var failure = await Assert.ThrowsAsync<MembershipException>(() => client.JoinAsync("orders").WaitAsync(TestTimeout));
 
         Assert.Equal(MembershipReason.Unavailable, failure.Reason);
         Assert.True(failure.IsTransient);
         await daemon.ListenAsync();
-        await using var group = await client.JoinAsync("orders").WaitAsync(Patience);
+        await using var group = await client.JoinAsync("orders").WaitAsync(TestTimeout);
     }
 
     [Fact]
-    public async Task Joining_waits_for_a_daemon_that_is_not_there_yet_when_told_to()
+    public async Task Join_waits_for_the_daemon_to_start_when_ConnectFor_is_set()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await daemon.GoAsync();
-        await using var client = daemon.Client(options => options with { ConnectFor = Patience });
+        await daemon.StopAsync();
+        await using var client = daemon.CreateClient(options => options with { ConnectFor = TestTimeout });
 
         var joining = client.JoinAsync("orders");
         await daemon.ListenAsync();
 
-        await using var group = await joining.WaitAsync(Patience);
-        Assert.Equal(1, daemon.Groups.MembersOf("orders"));
+        await using var group = await joining.WaitAsync(TestTimeout);
+        Assert.Equal(1, daemon.Groups.CountMembers("orders"));
     }
 
     [Fact]
-    public async Task Cancelled_join_leaves_nothing_behind()
+    public async Task Cancelled_join_adds_no_member_after_the_daemon_starts()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await daemon.GoAsync();
-        await using var client = daemon.Client(options => options with { ConnectFor = Patience });
+        await daemon.StopAsync();
+        await using var client = daemon.CreateClient(options => options with { ConnectFor = TestTimeout });
         using var cancel = new CancellationTokenSource();
 
         var joining = client.JoinAsync("orders", cancellationToken: cancel.Token);
         await cancel.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => joining.WaitAsync(Patience));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => joining.WaitAsync(TestTimeout));
         await daemon.ListenAsync();
-        await using var other = await client.JoinAsync("other").WaitAsync(Patience);
+        await using var other = await client.JoinAsync("other").WaitAsync(TestTimeout);
 
-        Assert.Equal(0, daemon.Groups.MembersOf("orders"));
+        Assert.Equal(0, daemon.Groups.CountMembers("orders"));
     }
 
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
-    private static string Describe(GroupUpdate update) => GroupReading.Describe(update);
+    private static string Describe(GroupUpdate update) => GroupUpdateReader.Describe(update);
 
-    private static Task<List<GroupUpdate>> ReadAsync(ProcessGroup group, int count) => GroupReading.ReadAsync(group, count, Patience);
+    private static Task<List<GroupUpdate>> ReadAsync(ProcessGroup group, int count) => GroupUpdateReader.ReadAsync(group, count, TestTimeout);
 }
 
 /// <summary>Test helpers that read and format the updates of a group.</summary>
-internal static class GroupReading
+internal static class GroupUpdateReader
 {
     /// <summary>Formats a message as its text, and a membership change as "+joined =members" or "-left =members" with counts.</summary>
     public static string Describe(GroupUpdate update) => update switch
@@ -198,9 +198,9 @@ internal static class GroupReading
         _ => "?",
     };
 
-    public static async Task<List<GroupUpdate>> ReadAsync(ProcessGroup group, int count, TimeSpan patience)
+    public static async Task<List<GroupUpdate>> ReadAsync(ProcessGroup group, int count, TimeSpan timeout)
     {
-        using var limit = new CancellationTokenSource(patience);
+        using var limit = new CancellationTokenSource(timeout);
         var updates = new List<GroupUpdate>();
         await foreach (var update in group.ReadAllAsync(limit.Token))
         {

@@ -10,7 +10,7 @@ public sealed class GroupUpdateTests
     private static readonly Member Two = new(2, 78, 1);
 
     [Fact]
-    public void An_update_says_in_words_what_happened()
+    public void ToString_describes_each_kind_of_group_update()
     {
         GroupUpdate[] updates =
         [

@@ -6,16 +6,16 @@ namespace Membership.Client.Tests;
 
 public sealed class GroupWatchTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(20);
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Watch_of_a_group_goes_on_after_lost_connections_without_gap_or_repetition(bool daemonRepeats)
+    public async Task Group_watch_resumes_after_lost_connections_without_gaps_or_duplicates(bool daemonSendsDuplicates)
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Groups.Repeats = daemonRepeats;
-        await using var client = daemon.Client(options => options with { ConnectFor = Patience });
+        daemon.Groups.SendsDuplicates = daemonSendsDuplicates;
+        await using var client = daemon.CreateClient(options => options with { ConnectFor = TestTimeout });
         await using var watch = client.WatchGroupAsync("g").GetAsyncEnumerator();
         var beginning = Assert.IsType<GroupUpdate.MembersChanged>(await NextAsync(watch));
         Assert.Equal((1UL, default), (beginning.StreamPosition, beginning.Self));
@@ -23,9 +23,9 @@ public sealed class GroupWatchTests
         int read = 0;
         for (int round = 1; round <= 3; round++)
         {
-            for (int number = 0; number < 20; number++) daemon.Groups.Happen($"{(20 * (round - 1)) + number}");
+            for (int number = 0; number < 20; number++) daemon.Groups.Deliver($"{(20 * (round - 1)) + number}");
             while (read < 15 * round) await NextMessageAsync();
-            await daemon.RestartAsync();
+            await daemon.DropConnectionsAsync();
         }
         while (read < 60) await NextMessageAsync();
 
@@ -41,98 +41,98 @@ public sealed class GroupWatchTests
     }
 
     [Fact]
-    public async Task Watch_that_is_cut_off_gives_what_came_before_and_then_says_where_it_may_go_on()
+    public async Task Disconnected_watch_delivers_earlier_events_and_then_reports_its_resume_position()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
         await using var watch = client.WatchGroupAsync("g").GetAsyncEnumerator();
         await NextAsync(watch);
-        daemon.Groups.Happen("a");
+        daemon.Groups.Deliver("a");
         Assert.Equal(2UL, (await NextAsync(watch)).StreamPosition);
 
-        daemon.Groups.CutWatches(2);
-        var cut = await Assert.ThrowsAsync<SubscriptionCutException>(() => watch.MoveNextAsync().AsTask().WaitAsync(Patience));
-        daemon.Groups.Happen("b");
+        daemon.Groups.DisconnectWatches(2);
+        var disconnect = await Assert.ThrowsAsync<SubscriptionCutException>(() => watch.MoveNextAsync().AsTask().WaitAsync(TestTimeout));
+        daemon.Groups.Deliver("b");
 
-        Assert.Equal((2UL, 2UL, MembershipReason.CutOff), (cut.ResumePosition, cut.LastPosition, cut.Reason));
-        Assert.Contains("read too slowly", cut.Message, StringComparison.Ordinal);
-        await using var again = client.WatchGroupAsync("g", new GroupWatchOptions { AfterPosition = cut.ResumePosition }).GetAsyncEnumerator();
+        Assert.Equal((2UL, 2UL, MembershipReason.CutOff), (disconnect.ResumePosition, disconnect.LastPosition, disconnect.Reason));
+        Assert.Contains("read too slowly", disconnect.Message, StringComparison.Ordinal);
+        await using var again = client.WatchGroupAsync("g", new GroupWatchOptions { AfterPosition = disconnect.ResumePosition }).GetAsyncEnumerator();
         Assert.Equal("b", Assert.IsType<GroupUpdate.Message>(await NextAsync(again)).Text);
     }
 
     [Fact]
-    public async Task Watch_whose_place_is_gone_says_what_is_left()
+    public async Task Watch_whose_position_was_overwritten_reports_the_oldest_resumable_position()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
         await using var watch = client.WatchGroupAsync("g").GetAsyncEnumerator();
         await NextAsync(watch);
 
-        await daemon.GoAsync();
-        for (int number = 0; number < 9; number++) daemon.Groups.Happen($"{number}");
-        daemon.Groups.ForgottenUpTo = 7;
+        await daemon.StopAsync();
+        for (int number = 0; number < 9; number++) daemon.Groups.Deliver($"{number}");
+        daemon.Groups.OverwrittenUpTo = 7;
         await daemon.ListenAsync();
-        var cut = await Assert.ThrowsAsync<SubscriptionCutException>(() => watch.MoveNextAsync().AsTask().WaitAsync(Patience));
+        var disconnect = await Assert.ThrowsAsync<SubscriptionCutException>(() => watch.MoveNextAsync().AsTask().WaitAsync(TestTimeout));
 
-        Assert.Equal((7UL, 1UL, "POSITION_GONE"), (cut.ResumePosition, cut.LastPosition, cut.Word));
+        Assert.Equal((7UL, 1UL, "POSITION_GONE"), (disconnect.ResumePosition, disconnect.LastPosition, disconnect.Word));
     }
 
     [Fact]
-    public async Task Watch_whose_call_ended_before_the_notice_came_may_go_on_where_it_was()
+    public async Task Watch_disconnected_by_an_error_status_can_resume_at_its_last_position()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
         await using var watch = client.WatchGroupAsync("g").GetAsyncEnumerator();
         await NextAsync(watch);
-        daemon.Groups.Happen("a");
+        daemon.Groups.Deliver("a");
         await NextAsync(watch);
 
         daemon.Groups.EndWatches(RichError.Of(StatusCode.ResourceExhausted, "WATCH_CUT", "the client did not read").ToException());
-        var cut = await Assert.ThrowsAsync<SubscriptionCutException>(() => watch.MoveNextAsync().AsTask().WaitAsync(Patience));
+        var disconnect = await Assert.ThrowsAsync<SubscriptionCutException>(() => watch.MoveNextAsync().AsTask().WaitAsync(TestTimeout));
 
-        Assert.Equal((2UL, 2UL), (cut.ResumePosition, cut.LastPosition));
+        Assert.Equal((2UL, 2UL), (disconnect.ResumePosition, disconnect.LastPosition));
     }
 
     [Fact]
-    public async Task Restarted_daemon_is_a_cut_because_it_counts_anew()
+    public async Task Daemon_restart_ends_the_watch_because_positions_start_over()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
         await using var watch = client.WatchGroupAsync("g").GetAsyncEnumerator();
         await NextAsync(watch);
 
         var next = watch.MoveNextAsync().AsTask();
-        await daemon.RebornAsync("00000000000000b2");
-        var cut = await Assert.ThrowsAsync<SubscriptionCutException>(() => next.WaitAsync(Patience));
+        await daemon.RestartAsNewIncarnationAsync("00000000000000b2");
+        var disconnect = await Assert.ThrowsAsync<SubscriptionCutException>(() => next.WaitAsync(TestTimeout));
 
-        Assert.Equal((0UL, 1UL), (cut.ResumePosition, cut.LastPosition));
+        Assert.Equal((0UL, 1UL), (disconnect.ResumePosition, disconnect.LastPosition));
     }
 
     [Fact]
-    public async Task Daemon_too_old_to_resume_is_a_cut_and_no_silent_gap()
+    public async Task Daemon_too_old_to_resume_ends_the_watch_instead_of_silently_skipping_events()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Groups.IsOld = true;
-        await using var client = daemon.Client();
+        daemon.Groups.IsOldVersion = true;
+        await using var client = daemon.CreateClient();
         await using var watch = client.WatchGroupAsync("g").GetAsyncEnumerator();
         await NextAsync(watch);
 
         var next = watch.MoveNextAsync().AsTask();
-        await daemon.RestartAsync();
-        var cut = await Assert.ThrowsAsync<SubscriptionCutException>(() => next.WaitAsync(Patience));
+        await daemon.DropConnectionsAsync();
+        var disconnect = await Assert.ThrowsAsync<SubscriptionCutException>(() => next.WaitAsync(TestTimeout));
 
-        Assert.Equal((0UL, 1UL), (cut.ResumePosition, cut.LastPosition));
-        Assert.Contains("too old", cut.Message, StringComparison.Ordinal);
+        Assert.Equal((0UL, 1UL), (disconnect.ResumePosition, disconnect.LastPosition));
+        Assert.Contains("too old", disconnect.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Headers_come_with_size_and_hash_in_place_of_the_payload()
+    public async Task HeadersOnly_watch_returns_size_and_hash_instead_of_the_payload()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
         await using var watch = client.WatchGroupAsync("g", new GroupWatchOptions { HeadersOnly = true }).GetAsyncEnumerator();
         await NextAsync(watch);
-        daemon.Groups.Happen("hello");
+        daemon.Groups.Deliver("hello");
 
         var message = Assert.IsType<GroupUpdate.Message>(await NextAsync(watch));
 
@@ -141,18 +141,18 @@ public sealed class GroupWatchTests
     }
 
     [Fact]
-    public async Task Interruption_names_the_position_and_the_boot_that_what_was_missed_is_read_after()
+    public async Task Interruption_reports_the_position_and_incarnation_needed_to_read_missed_events()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client(options => options with { ConnectFor = Patience });
-        await using var group = await client.JoinAsync("g").WaitAsync(Patience);
+        await using var client = daemon.CreateClient(options => options with { ConnectFor = TestTimeout });
+        await using var group = await client.JoinAsync("g").WaitAsync(TestTimeout);
         await using var updates = group.ReadAllAsync().GetAsyncEnumerator();
-        await group.SendAsync("1"u8.ToArray()).WaitAsync(Patience);
-        await group.SendAsync("2"u8.ToArray()).WaitAsync(Patience);
+        await group.SendAsync("1"u8.ToArray()).WaitAsync(TestTimeout);
+        await group.SendAsync("2"u8.ToArray()).WaitAsync(TestTimeout);
         ulong last = 0;
         for (int update = 0; update < 3; update++) last = (await NextAsync(updates)).StreamPosition;
 
-        daemon.Groups.CutAll();
+        daemon.Groups.DisconnectAll();
         var interrupted = Assert.IsType<GroupUpdate.Interrupted>(await NextAsync(updates));
 
         Assert.Equal((last, "00000000000000a1", MembershipReason.CutOff), (interrupted.StreamPosition, interrupted.Boot, interrupted.Cause.Reason));
@@ -162,7 +162,7 @@ public sealed class GroupWatchTests
 
     private static async Task<GroupUpdate> NextAsync(IAsyncEnumerator<GroupUpdate> updates)
     {
-        Assert.True(await updates.MoveNextAsync().AsTask().WaitAsync(Patience));
+        Assert.True(await updates.MoveNextAsync().AsTask().WaitAsync(TestTimeout));
         return updates.Current;
     }
 }

@@ -9,24 +9,24 @@ namespace Membership.Client.Tests;
 public sealed class HostingTests
 {
     [Fact]
-    public async Task One_client_serves_the_whole_program_and_is_closed_with_it()
+    public async Task Client_is_a_singleton_and_is_disposed_with_the_service_provider()
     {
         await using var daemon = await FakeDaemon.StartAsync();
         MembershipClient client;
-        await using (var provider = Services(daemon).BuildServiceProvider())
+        await using (var provider = CreateServices(daemon).BuildServiceProvider())
         {
             client = provider.GetRequiredService<MembershipClient>();
             Assert.Same(client, provider.GetRequiredService<MembershipClient>());
             await client.JoinAsync("orders");
-            Assert.Equal(1, daemon.Groups.MembersOf("orders"));
+            Assert.Equal(1, daemon.Groups.CountMembers("orders"));
         }
 
-        Assert.Equal(0, daemon.Groups.MembersOf("orders"));
+        Assert.Equal(0, daemon.Groups.CountMembers("orders"));
         await Assert.ThrowsAsync<ObjectDisposedException>(() => client.JoinAsync("orders"));
     }
 
     [Fact]
-    public async Task Wrong_options_stop_the_host_at_its_start_and_all_mistakes_are_named()
+    public async Task Invalid_options_fail_host_startup_and_all_errors_are_listed()
     {
         var builder = Host.CreateApplicationBuilder();
         builder.Services.AddMembership(options =>
@@ -36,25 +36,25 @@ public sealed class HostingTests
         });
         using var host = builder.Build();
 
-        var wrong = await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync());
+        var failure = await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync());
 
-        Assert.Contains("Endpoint: 'somewhere' is not a valid endpoint", wrong.Message, StringComparison.Ordinal);
-        Assert.Contains("CallTimeout is 00:00:00; it must be positive.", wrong.Message, StringComparison.Ordinal);
+        Assert.Contains("Endpoint: 'somewhere' is not a valid endpoint", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("CallTimeout is 00:00:00; it must be positive.", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Endpoint_of_another_machine_without_certificates_is_told_with_the_variables_that_name_them()
+    public void Remote_endpoint_without_certificates_is_an_error_that_names_the_tls_variables()
     {
-        var mistakes = new MembershipClientOptions { Endpoint = "https://10.0.0.1:7801", Tls = null }.Check();
+        var errors = new MembershipClientOptions { Endpoint = "https://10.0.0.1:7801", Tls = null }.Check();
 
-        Assert.Equal("Tls is not set; https://10.0.0.1:7801 needs certificates. Set it, or all of MBR_TLS_CA, MBR_TLS_CERT and MBR_TLS_KEY.", Assert.Single(mistakes));
+        Assert.Equal("Tls is not set; https://10.0.0.1:7801 needs certificates. Set it, or all of MBR_TLS_CA, MBR_TLS_CERT and MBR_TLS_KEY.", Assert.Single(errors));
     }
 
     [Fact]
-    public async Task Adding_it_twice_changes_the_options_and_adds_no_second_client()
+    public async Task Calling_AddMembership_twice_updates_the_options_without_adding_a_second_client()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var provider = Services(daemon).AddMembership(options => options.ProgramName = "billing").BuildServiceProvider();
+        await using var provider = CreateServices(daemon).AddMembership(options => options.ProgramName = "billing").BuildServiceProvider();
 
         Assert.Equal("billing", provider.GetRequiredService<IOptions<MembershipClientOptions>>().Value.ProgramName);
         Assert.Single(provider.GetServices<MembershipClient>());
@@ -62,48 +62,48 @@ public sealed class HostingTests
     }
 
     [Fact]
-    public async Task Quorum_decides_readiness_and_a_passing_loss_of_it_only_degrades()
+    public async Task Quorum_loss_makes_readiness_degraded_and_unhealthy_only_after_the_grace_period()
     {
-        var time = new SteppedTime();
+        var time = new SteppedClock();
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Quorum.Decide(true, 3);
-        await using var provider = Services(daemon, time).BuildServiceProvider();
+        daemon.Quorum.Publish(true, 3);
+        await using var provider = CreateServices(daemon, time).BuildServiceProvider();
 
         Assert.Equal((HealthStatus.Healthy, HealthStatus.Healthy), await CheckAsync(provider));
-        daemon.Quorum.Decide(false, 1);
+        daemon.Quorum.Publish(false, 1);
         Assert.Equal((HealthStatus.Healthy, HealthStatus.Degraded), await CheckAsync(provider));
         time.Advance(TimeSpan.FromSeconds(9));
         Assert.Equal((HealthStatus.Healthy, HealthStatus.Degraded), await CheckAsync(provider));
         time.Advance(TimeSpan.FromSeconds(2));
         Assert.Equal((HealthStatus.Healthy, HealthStatus.Unhealthy), await CheckAsync(provider));
-        daemon.Quorum.Decide(true, 2);
+        daemon.Quorum.Publish(true, 2);
         Assert.Equal((HealthStatus.Healthy, HealthStatus.Healthy), await CheckAsync(provider));
     }
 
     [Fact]
-    public async Task Daemon_that_is_away_for_a_moment_only_degrades()
+    public async Task Unreachable_daemon_makes_health_checks_degraded_and_unhealthy_only_after_the_grace_period()
     {
-        var time = new SteppedTime();
+        var time = new SteppedClock();
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var provider = Services(daemon, time).BuildServiceProvider();
+        await using var provider = CreateServices(daemon, time).BuildServiceProvider();
 
-        await daemon.GoAsync();
+        await daemon.StopAsync();
         Assert.Equal((HealthStatus.Degraded, HealthStatus.Degraded), await CheckAsync(provider));
         time.Advance(TimeSpan.FromSeconds(11));
         Assert.Equal((HealthStatus.Unhealthy, HealthStatus.Unhealthy), await CheckAsync(provider));
-        daemon.Quorum.Decide(true, 3);
+        daemon.Quorum.Publish(true, 3);
         await daemon.ListenAsync();
         Assert.Equal((HealthStatus.Healthy, HealthStatus.Healthy), await CheckAsync(provider));
     }
 
     [Fact]
-    public async Task Problems_of_the_cluster_are_shown_and_change_no_check()
+    public async Task Cluster_problems_appear_in_the_health_report_without_changing_its_status()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Quorum.Decide(true, 3);
+        daemon.Quorum.Publish(true, 3);
         daemon.Service.Problems.Add(new V1.Problem { Id = "disk-full:n2", Level = V1.ProblemLevel.Critical, Text = "The disk of n2 is full." });
         daemon.Service.Problems.Add(new V1.Problem { Id = "node-lost:n3", Level = V1.ProblemLevel.Warning, Text = "n3 was stopped.", HiddenMs = 1 });
-        await using var provider = Services(daemon).BuildServiceProvider();
+        await using var provider = CreateServices(daemon).BuildServiceProvider();
 
         var entry = (await provider.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries[MembershipServiceCollectionExtensions.QuorateCheck];
 
@@ -113,11 +113,11 @@ public sealed class HostingTests
     }
 
     [Fact]
-    public async Task Daemon_that_is_away_costs_the_log_a_line_a_check()
+    public async Task Unreachable_daemon_produces_a_single_line_exception_per_health_check()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var provider = Services(daemon).BuildServiceProvider();
-        await daemon.GoAsync();
+        await using var provider = CreateServices(daemon).BuildServiceProvider();
+        await daemon.StopAsync();
 
         var report = await provider.GetRequiredService<HealthCheckService>().CheckHealthAsync();
 
@@ -126,10 +126,10 @@ public sealed class HostingTests
     }
 
     [Fact]
-    public async Task Readiness_is_told_apart_by_its_tag()
+    public async Task Only_the_quorum_health_check_has_the_readiness_tag()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var provider = Services(daemon).BuildServiceProvider();
+        await using var provider = CreateServices(daemon).BuildServiceProvider();
 
         var registrations = provider.GetRequiredService<IOptions<HealthCheckServiceOptions>>().Value.Registrations;
 
@@ -137,7 +137,7 @@ public sealed class HostingTests
         Assert.Equal(MembershipServiceCollectionExtensions.QuorateCheck, ready.Name);
     }
 
-    private static IServiceCollection Services(FakeDaemon daemon, TimeProvider? time = null) =>
+    private static IServiceCollection CreateServices(FakeDaemon daemon, TimeProvider? time = null) =>
         new ServiceCollection().AddLogging().AddMembership(options =>
         {
             options.Endpoint = daemon.SocketPath;
@@ -151,7 +151,7 @@ public sealed class HostingTests
     }
 
     /// <summary>A clock that advances only when the test advances it. Its timers still use real time.</summary>
-    private sealed class SteppedTime : TimeProvider
+    private sealed class SteppedClock : TimeProvider
     {
         private long _timestamp;
 

@@ -8,7 +8,7 @@ namespace Membership.Client.Tests;
 /// <summary>Tests a daemon that accepts every stream and then fails with an internal error. Each reconnect loop must give up and report that error.</summary>
 public sealed class InternalErrorTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(20);
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("client-");
     private GrpcServer _server = null!;   // set by InitializeAsync
@@ -37,22 +37,22 @@ public sealed class InternalErrorTests : IAsyncLifetime
     [InlineData("views")]
     [InlineData("resources")]
     [InlineData("serve")]
-    public async Task The_caller_gets_the_error_after_a_few_attempts(string operation)
+    public async Task Persistent_internal_error_reaches_the_caller_after_the_maximum_number_of_attempts(string operation)
     {
         await using var client = Client(Socket);
 
-        var failure = await Assert.ThrowsAsync<MembershipException>(() => Start(client, operation).WaitAsync(Patience));
+        var failure = await Assert.ThrowsAsync<MembershipException>(() => Start(client, operation).WaitAsync(TestTimeout));
 
-        AssertNamed(failure);
+        AssertReportsInternalError(failure);
         Assert.Equal(InternalErrorSeries.AttemptsMax, _attempts);
     }
 
     [Fact]
-    public async Task A_session_does_not_move_between_failing_daemons_for_ever()
+    public async Task Lock_session_does_not_migrate_between_failing_daemons_forever()
     {
         await using var client = Client($"{Socket},{Socket}");
 
-        AssertNamed(await Assert.ThrowsAsync<MembershipException>(() => client.Locks.AcquireAsync("orders").WaitAsync(Patience)));
+        AssertReportsInternalError(await Assert.ThrowsAsync<MembershipException>(() => client.Locks.AcquireAsync("orders").WaitAsync(TestTimeout)));
     }
 
     [Fact]
@@ -66,18 +66,18 @@ public sealed class InternalErrorTests : IAsyncLifetime
             return Task.Delay(Timeout.Infinite, lost);
         });
 
-        AssertNamed(await Assert.ThrowsAsync<MembershipException>(() => electing.WaitAsync(Patience)));
+        AssertReportsInternalError(await Assert.ThrowsAsync<MembershipException>(() => electing.WaitAsync(TestTimeout)));
         Assert.Equal(InternalErrorSeries.AttemptsMax, _attempts);
     }
 
-    private static void AssertNamed(MembershipException failure)
+    private static void AssertReportsInternalError(MembershipException failure)
     {
         Assert.Equal(MembershipReason.Internal, failure.Reason);
         Assert.Contains(nameof(DivideByZeroException), failure.Message, StringComparison.Ordinal);
     }
 
     private static MembershipClient Client(string endpoint) => MembershipClient.Create(
-        new MembershipClientOptions { Endpoint = endpoint, ReconnectDelayMin = TimeSpan.FromMilliseconds(1), CallTimeout = Patience });
+        new MembershipClientOptions { Endpoint = endpoint, ReconnectDelayMin = TimeSpan.FromMilliseconds(1), CallTimeout = TestTimeout });
 
     private static Task Start(MembershipClient client, string operation) => operation switch
     {
@@ -112,7 +112,7 @@ public sealed class InternalErrorTests : IAsyncLifetime
                 await responseStream.WriteAsync(request switch
                 {
                     { Ask: { } ask } => new HoldResponse { Time = new LockTime { Sent = ask.Sent, RunMs = 60_000 } },
-                    { Acquire: { Name: GrantedName } asked } => new HoldResponse { Granted = new() { Request = asked.Request, Token = 1 } },
+                    { Acquire: { Name: GrantedName } acquire } => new HoldResponse { Granted = new() { Request = acquire.Request, Token = 1 } },
                     _ => throw fail(),
                 });
             }

@@ -8,59 +8,59 @@ namespace Membership.Client.Tests;
 /// <summary>Tests who is notified of a lost lock and when, and how a client may reuse a cached lock.</summary>
 public sealed class LockLossTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(20);
 
     [Fact]
-    public async Task Disposing_a_client_ends_all_work_before_its_daemon_hears_of_it()
+    public async Task Disposing_a_client_cancels_Lost_before_it_closes_the_lock_session()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
-        var call = await FirstCallAsync(daemon, client);
-        var held = await HoldAsync(client, call, "orders", 7);
-        var hasHeard = call.GoneAsync();
-        var (wasHeld, wasFree) = (true, true);
-        await using var ending = held.Lost.Register(() => (wasHeld, wasFree) = (held.IsHeld, hasHeard.IsCompleted));
+        await using var client = daemon.CreateClient();
+        var call = await OpenSessionAsync(daemon, client);
+        var held = await AcquireAsync(client, call, "orders", 7);
+        var closed = call.WaitForCloseAsync();
+        var (wasHeld, wasClosed) = (true, true);
+        await using var ending = held.Lost.Register(() => (wasHeld, wasClosed) = (held.IsHeld, closed.IsCompleted));
 
         await client.DisposeAsync();
-        Assert.Equal((false, false), (wasHeld, wasFree));
-        Assert.True(await hasHeard);
+        Assert.Equal((false, false), (wasHeld, wasClosed));
+        Assert.True(await closed);
     }
 
     [Fact]
-    public async Task Who_is_slow_to_hear_of_a_loss_does_not_keep_it_from_others()
+    public async Task Slow_Lost_callback_does_not_delay_the_loss_notification_of_other_locks()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
-        var call = await FirstCallAsync(daemon, client);
-        var (slow, quick, givenBack) = (await HoldAsync(client, call, "slow", 7), await HoldAsync(client, call, "quick", 8), await HoldAsync(client, call, "given back", 9));
-        using var isThrough = new ManualResetEventSlim();
-        await using var writing = slow.Lost.Register(() => isThrough.Wait(Patience));
-        var past = givenBack.Lost;
-        await givenBack.DisposeAsync();
-        call.Break();
+        await using var client = daemon.CreateClient();
+        var call = await OpenSessionAsync(daemon, client);
+        var (slow, quick, released) = (await AcquireAsync(client, call, "slow", 7), await AcquireAsync(client, call, "quick", 8), await AcquireAsync(client, call, "given back", 9));
+        using var mayFinish = new ManualResetEventSlim();
+        await using var writing = slow.Lost.Register(() => mayFinish.Wait(TestTimeout));
+        var releasedToken = released.Lost;
+        await released.DisposeAsync();
+        call.Abort();
 
-        await HearAsync(quick.Lost);
-        Assert.Equal((true, false), (slow.Lost.IsCancellationRequested, past.IsCancellationRequested));
-        isThrough.Set();
+        await WaitForLossAsync(quick.Lost);
+        Assert.Equal((true, false), (slow.Lost.IsCancellationRequested, releasedToken.IsCancellationRequested));
+        mayFinish.Set();
     }
 
     [Fact]
-    public async Task With_a_custom_clock_every_token_is_cancelled_as_soon_as_the_lease_has_passed()
+    public async Task With_a_custom_clock_every_Lost_token_is_cancelled_as_soon_as_the_lease_expires()
     {
-        var time = new HandTime();
+        var time = new ManualTimeProvider();
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client(options => options with { TimeProvider = time });
-        var call = await FirstCallAsync(daemon, client);
-        CancellationToken[] lost = [(await HoldAsync(client, call, "a", 7)).Lost, (await HoldAsync(client, call, "b", 8)).Lost];
-        call.Time = null;
+        await using var client = daemon.CreateClient(options => options with { TimeProvider = time });
+        var call = await OpenSessionAsync(daemon, client);
+        CancellationToken[] lost = [(await AcquireAsync(client, call, "a", 7)).Lost, (await AcquireAsync(client, call, "b", 8)).Lost];
+        call.LeaseDuration = null;
 
-        time.Pass(daemon.Locks.Time);
+        time.Advance(daemon.Locks.LeaseDuration);
 
         Assert.All(lost, token => Assert.True(token.IsCancellationRequested));
     }
 
     [Fact]
-    public async Task An_exception_from_a_callback_on_lost_is_reported_as_a_span()
+    public async Task Exception_from_a_Lost_callback_is_reported_as_a_tracing_span()
     {
         var thrown = new IOException(Guid.NewGuid().ToString());
         var reported = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -75,59 +75,59 @@ public sealed class LockLossTests
         };
         ActivitySource.AddActivityListener(listener);
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
-        var call = await FirstCallAsync(daemon, client);
-        var held = await HoldAsync(client, call, "orders", 7);
+        await using var client = daemon.CreateClient();
+        var call = await OpenSessionAsync(daemon, client);
+        var held = await AcquireAsync(client, call, "orders", 7);
         await using var failing = held.Lost.Register(() => throw thrown);
 
-        call.Break();
+        call.Abort();
 
-        await reported.Task.WaitAsync(Patience);
+        await reported.Task.WaitAsync(TestTimeout);
         Assert.False(held.IsHeld);
     }
 
     [Fact]
-    public async Task Several_locks_say_that_they_are_lost_as_long_as_one_of_them_is_held()
+    public async Task Lock_set_still_reports_a_loss_after_one_of_its_locks_was_released()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
-        var call = await FirstCallAsync(daemon, client);
+        await using var client = daemon.CreateClient();
+        var call = await OpenSessionAsync(daemon, client);
         var acquiring = client.Locks.AcquireAsync(["a", "b"]);
         foreach (var one in (await call.NextAsync()).AcquireAll.Locks) await call.GrantAsync(new HoldRequest { Acquire = one }, 7);
-        var both = await acquiring.WaitAsync(Patience);
+        var both = await acquiring.WaitAsync(TestTimeout);
         var lost = both.Lost;
         await both["a"].DisposeAsync();
         Assert.False(lost.IsCancellationRequested);
-        call.Break();
-        await HearAsync(lost);
+        call.Abort();
+        await WaitForLossAsync(lost);
     }
 
     [Fact]
-    public async Task A_daemon_does_not_take_a_loss_for_an_end_in_good_order()
+    public async Task Expired_lease_aborts_the_session_instead_of_closing_it_gracefully()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Locks.Time = TimeSpan.FromMilliseconds(200);
-        await using var client = daemon.Client();
-        var call = await FirstCallAsync(daemon, client);
-        var held = await HoldAsync(client, call, "orders", 7);
-        call.Time = null;
-        await HearAsync(held.Lost);
-        Assert.False(await call.GoneAsync());
+        daemon.Locks.LeaseDuration = TimeSpan.FromMilliseconds(200);
+        await using var client = daemon.CreateClient();
+        var call = await OpenSessionAsync(daemon, client);
+        var held = await AcquireAsync(client, call, "orders", 7);
+        call.LeaseDuration = null;
+        await WaitForLossAsync(held.Lost);
+        Assert.False(await call.WaitForCloseAsync());
     }
 
     [Fact]
-    public async Task Each_taking_of_a_kept_lock_has_a_higher_token_and_without_room_for_one_it_is_asked_for_anew()
+    public async Task Cached_lock_gets_a_higher_token_on_each_acquire_and_is_released_when_tokens_run_out()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
-        var call = await FirstCallAsync(daemon, client);
-        foreach (var (grant, takings) in ((ulong, uint)[])[(1024, 3), (2048, 1), (3072, 0)])
+        await using var client = daemon.CreateClient();
+        var call = await OpenSessionAsync(daemon, client);
+        foreach (var (grant, acquisitionLimit) in ((ulong, uint)[])[(1024, 3), (2048, 1), (3072, 0)])
         {
-            await using (var held = await HoldAsync(client, call, "orders", grant, takings)) Assert.Equal(grant, held.FencingToken);
-            for (var taking = 1U; taking < takings; taking++)
+            await using (var held = await AcquireAsync(client, call, "orders", grant, acquisitionLimit)) Assert.Equal(grant, held.FencingToken);
+            for (var acquisition = 1U; acquisition < acquisitionLimit; acquisition++)
             {
-                await using var held = await client.Locks.AcquireAsync("orders").WaitAsync(Patience);
-                Assert.Equal(grant + taking, held.FencingToken);
+                await using var held = await client.Locks.AcquireAsync("orders").WaitAsync(TestTimeout);
+                Assert.Equal(grant + acquisition, held.FencingToken);
             }
 
             Assert.NotNull((await call.NextAsync()).Release);
@@ -135,27 +135,27 @@ public sealed class LockLossTests
     }
 
     [Fact]
-    public async Task A_kept_lock_of_a_reader_needs_no_higher_token()
+    public async Task Cached_reader_lock_is_reacquired_with_the_same_fencing_token()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
-        var call = await FirstCallAsync(daemon, client);
+        await using var client = daemon.CreateClient();
+        var call = await OpenSessionAsync(daemon, client);
         var acquiring = client.Locks.AcquireReaderAsync("orders");
         await call.GrantAsync(await call.NextAsync(), 7);
-        await (await acquiring.WaitAsync(Patience)).DisposeAsync();
-        Assert.Equal(7UL, (await client.Locks.AcquireReaderAsync("orders").WaitAsync(Patience)).FencingToken);
+        await (await acquiring.WaitAsync(TestTimeout)).DisposeAsync();
+        Assert.Equal(7UL, (await client.Locks.AcquireReaderAsync("orders").WaitAsync(TestTimeout)).FencingToken);
     }
 
     [Fact]
-    public async Task A_value_that_the_daemon_had_no_room_for_is_said_again_and_the_lock_is_held_still()
+    public async Task Lock_value_rejected_by_a_daemon_limit_is_resent_and_the_lock_stays_held()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Locks.Time = TimeSpan.FromSeconds(1);
-        await using var client = daemon.Client();
-        var call = await FirstCallAsync(daemon, client);
-        var held = await HoldAsync(client, call, "orders", 7);
+        daemon.Locks.LeaseDuration = TimeSpan.FromSeconds(1);
+        await using var client = daemon.CreateClient();
+        var call = await OpenSessionAsync(daemon, client);
+        var held = await AcquireAsync(client, call, "orders", 7);
         held.Write([1]);
-        await call.RefuseAsync(await call.NextAsync(), LockRefusal.Limit);
+        await call.RejectAsync(await call.NextAsync(), LockRefusal.Limit);
 
         Assert.Equal(1, Assert.Single((await call.NextAsync()).Write.Value));
         Assert.True(held.IsHeld);
@@ -166,10 +166,10 @@ public sealed class LockLossTests
     [Theory]
     [InlineData("returns")]
     [InlineData("throws")]
-    public async Task Who_led_when_the_lock_was_lost_leads_again_however_the_work_ended(string how)
+    public async Task Leader_that_lost_its_lock_is_reelected_whether_its_work_returned_or_threw(string how)
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
         var tokens = new List<ulong>();
         var leading = client.Locks.ElectAsync("scheduler", async (held, cancellationToken) =>
         {
@@ -180,66 +180,66 @@ public sealed class LockLossTests
         });
         for (var token = 7UL; token <= 8; token++)
         {
-            var call = await daemon.Locks.Programs.Reader.ReadAsync().AsTask().WaitAsync(Patience);
+            var call = await daemon.Locks.Calls.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
             await call.GrantAsync(await call.NextAsync(), token);
-            if (token == 7) call.Break();
+            if (token == 7) call.Abort();
         }
 
-        await leading.WaitAsync(Patience);
+        await leading.WaitAsync(TestTimeout);
         Assert.Equal([7, 8], tokens);
     }
 
     [Fact]
-    public async Task A_leader_that_fails_with_the_lock_in_its_hands_says_so()
+    public async Task Exception_from_a_leader_that_still_holds_the_lock_reaches_the_caller()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
         var leading = client.Locks.ElectAsync("scheduler", static (_, _) => throw new IOException("the leader failed"));
-        var call = await daemon.Locks.Programs.Reader.ReadAsync().AsTask().WaitAsync(Patience);
+        var call = await daemon.Locks.Calls.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
         await call.GrantAsync(await call.NextAsync(), 7);
-        Assert.Equal("the leader failed", (await Assert.ThrowsAsync<IOException>(() => leading.WaitAsync(Patience))).Message);
+        Assert.Equal("the leader failed", (await Assert.ThrowsAsync<IOException>(() => leading.WaitAsync(TestTimeout))).Message);
     }
 
     [Fact]
-    public async Task Locks_under_which_somebody_works_still_are_not_given_back_by_disposing()
+    public async Task Disposing_a_client_does_not_release_its_locks_while_a_Lost_callback_is_still_running()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        var client = daemon.Client(options => options with { CallTimeout = TimeSpan.FromSeconds(1) });
-        var call = await FirstCallAsync(daemon, client);
-        var held = await HoldAsync(client, call, "orders", 7);
+        var client = daemon.CreateClient(options => options with { CallTimeout = TimeSpan.FromSeconds(1) });
+        var call = await OpenSessionAsync(daemon, client);
+        var held = await AcquireAsync(client, call, "orders", 7);
         using var isDone = new ManualResetEventSlim();
-        await using var working = held.Lost.Register(() => isDone.Wait(Patience));
+        await using var working = held.Lost.Register(() => isDone.Wait(TestTimeout));
 
         await client.DisposeAsync();
-        var wasInOrder = await call.GoneAsync();
+        var wasGraceful = await call.WaitForCloseAsync();
         isDone.Set();
 
-        Assert.False(wasInOrder);
+        Assert.False(wasGraceful);
     }
 
     /// <summary>Opens the call that carries all of the client's locks, by making a request that is rejected.</summary>
-    private static async Task<LockCall> FirstCallAsync(FakeDaemon daemon, MembershipClient client)
+    private static async Task<LockCall> OpenSessionAsync(FakeDaemon daemon, MembershipClient client)
     {
         var trying = client.Locks.TryAcquireAsync("first");
-        var call = await daemon.Locks.Programs.Reader.ReadAsync().AsTask().WaitAsync(Patience);
-        await call.RefuseAsync(await call.NextAsync(), LockRefusal.Busy);
-        Assert.Null(await trying.WaitAsync(Patience));
+        var call = await daemon.Locks.Calls.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
+        await call.RejectAsync(await call.NextAsync(), LockRefusal.Busy);
+        Assert.Null(await trying.WaitAsync(TestTimeout));
         return call;
     }
 
-    private static async Task<HeldLock> HoldAsync(MembershipClient client, LockCall call, string name, ulong token, uint takings = 0)
+    private static async Task<HeldLock> AcquireAsync(MembershipClient client, LockCall call, string name, ulong token, uint acquisitionLimit = 0)
     {
         var acquiring = client.Locks.AcquireAsync(name);
-        var asked = await call.NextAsync();
-        Assert.Equal(name, asked.Acquire.Name);
-        await call.GrantAsync(asked, token, takings);
-        return await acquiring.WaitAsync(Patience);
+        var request = await call.NextAsync();
+        Assert.Equal(name, request.Acquire.Name);
+        await call.GrantAsync(request, token, acquisitionLimit);
+        return await acquiring.WaitAsync(TestTimeout);
     }
 
-    private static async Task HearAsync(CancellationToken lost)
+    private static async Task WaitForLossAsync(CancellationToken lost)
     {
-        var heard = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using var hearing = lost.Register(heard.SetResult);
-        await heard.Task.WaitAsync(Patience, CancellationToken.None);
+        var cancelled = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var registration = lost.Register(cancelled.SetResult);
+        await cancelled.Task.WaitAsync(TestTimeout, CancellationToken.None);
     }
 }

@@ -8,145 +8,145 @@ namespace Membership.Client.Tests;
 
 public sealed class LockTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(20);
 
     [Fact]
-    public async Task A_lock_is_lost_by_the_clock_of_its_program_and_never_comes_back()
+    public async Task Lock_is_lost_permanently_when_its_lease_expires_on_the_client_clock()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Locks.Time = TimeSpan.FromMilliseconds(200);
-        await using var client = daemon.Client();
-        var (call, _, held) = await HoldAsync(daemon, client);
+        daemon.Locks.LeaseDuration = TimeSpan.FromMilliseconds(200);
+        await using var client = daemon.CreateClient();
+        var (call, _, held) = await AcquireAsync(daemon, client);
         Assert.Equal(("orders", 7UL, true), (held.Name, held.FencingToken, held.IsHeld));
 
-        call.Time = null;
-        await EndAsync(held.Lost);
-        daemon.Locks.Time = TimeSpan.FromMinutes(1);
-        call.Time = daemon.Locks.Time;
+        call.LeaseDuration = null;
+        await WaitForLossAsync(held.Lost);
+        daemon.Locks.LeaseDuration = TimeSpan.FromMinutes(1);
+        call.LeaseDuration = daemon.Locks.LeaseDuration;
 
         Assert.False(held.IsHeld);
         var next = client.Locks.AcquireAsync("orders");
         var another = await NextCallAsync(daemon);
         await another.GrantAsync(await another.NextAsync(), 8);
-        Assert.Equal(8UL, (await next.WaitAsync(Patience)).FencingToken);
+        Assert.Equal(8UL, (await next.WaitAsync(TestTimeout)).FencingToken);
         Assert.False(held.IsHeld);
     }
 
     [Fact]
-    public async Task Without_time_nothing_is_held()
+    public async Task Granted_lock_is_not_returned_to_the_caller_until_the_client_has_a_lease()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Locks.Time = TimeSpan.Zero;
-        await using var client = daemon.Client();
+        daemon.Locks.LeaseDuration = TimeSpan.Zero;
+        await using var client = daemon.CreateClient();
         var acquiring = client.Locks.AcquireAsync("orders");
         var call = await NextCallAsync(daemon);
-        var asked = await call.NextAsync();
-        await call.GrantAsync(asked, 7);
-        await call.WantAsync(asked);
-        Assert.Equal(asked.Acquire.Request, (await call.NextAsync()).Use.Request);   // This request shows that the client has processed the grant.
+        var request = await call.NextAsync();
+        await call.GrantAsync(request, 7);
+        await call.NotifyWantedAsync(request);
+        Assert.Equal(request.Acquire.Request, (await call.NextAsync()).Use.Request);   // This request shows that the client has processed the grant.
         Assert.False(acquiring.IsCompleted);
 
-        call.Time = TimeSpan.FromMinutes(1);
-        Assert.True((await acquiring.WaitAsync(Patience)).IsHeld);
+        call.LeaseDuration = TimeSpan.FromMinutes(1);
+        Assert.True((await acquiring.WaitAsync(TestTimeout)).IsHeld);
     }
 
     [Fact]
-    public async Task What_was_given_back_is_taken_again_without_a_message_until_somebody_else_wants_it()
+    public async Task Cached_lock_is_reacquired_without_a_request_until_another_client_wants_it()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
-        var (call, asked, first) = await HoldAsync(daemon, client, takings: 2);
+        await using var client = daemon.CreateClient();
+        var (call, request, first) = await AcquireAsync(daemon, client, acquisitionLimit: 2);
         await first.DisposeAsync();
         Assert.False(first.IsHeld);
-        var second = await client.Locks.AcquireAsync("orders").WaitAsync(Patience);
+        var second = await client.Locks.AcquireAsync("orders").WaitAsync(TestTimeout);
         Assert.Equal((8UL, true, false), (second.FencingToken, second.IsHeld, first.IsHeld));
         await first.DisposeAsync();
         Assert.True(second.IsHeld);
 
-        await call.WantAsync(asked);
-        Assert.Equal(asked.Acquire.Request, (await call.NextAsync()).Use.Request);
+        await call.NotifyWantedAsync(request);
+        Assert.Equal(request.Acquire.Request, (await call.NextAsync()).Use.Request);
         await second.DisposeAsync();
-        Assert.Equal(asked.Acquire.Request, (await call.NextAsync()).Release.Request);
+        Assert.Equal(request.Acquire.Request, (await call.NextAsync()).Release.Request);
     }
 
     [Fact]
-    public async Task A_lock_that_comes_when_nobody_waits_for_it_any_more_is_given_back()
+    public async Task Lock_granted_after_the_acquire_was_cancelled_is_released()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
-        using var patience = new CancellationTokenSource();
-        var acquiring = client.Locks.AcquireAsync("orders", cancellationToken: patience.Token);
+        await using var client = daemon.CreateClient();
+        using var cancellation = new CancellationTokenSource();
+        var acquiring = client.Locks.AcquireAsync("orders", cancellationToken: cancellation.Token);
         var call = await NextCallAsync(daemon);
-        var asked = await call.NextAsync();
-        await patience.CancelAsync();
+        var request = await call.NextAsync();
+        await cancellation.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => acquiring);
-        Assert.Equal(asked.Acquire.Request, (await call.NextAsync()).Release.Request);
+        Assert.Equal(request.Acquire.Request, (await call.NextAsync()).Release.Request);
 
-        await call.GrantAsync(asked, 7);
+        await call.GrantAsync(request, 7);
 
-        Assert.Equal(asked.Acquire.Request, (await call.NextAsync()).Release.Request);
+        Assert.Equal(request.Acquire.Request, (await call.NextAsync()).Release.Request);
     }
 
     [Fact]
-    public async Task A_lock_that_is_only_kept_goes_to_who_asks_for_it()
+    public async Task Idle_cached_lock_is_released_when_another_client_wants_it()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
-        var (call, asked, held) = await HoldAsync(daemon, client, takings: 2);
+        await using var client = daemon.CreateClient();
+        var (call, request, held) = await AcquireAsync(daemon, client, acquisitionLimit: 2);
         await held.DisposeAsync();
-        await call.WantAsync(asked);
-        Assert.Equal(asked.Acquire.Request, (await call.NextAsync()).Release.Request);
+        await call.NotifyWantedAsync(request);
+        Assert.Equal(request.Acquire.Request, (await call.NextAsync()).Release.Request);
         _ = client.Locks.AcquireAsync("orders");
         Assert.Equal("orders", (await call.NextAsync()).Acquire.Name);
     }
 
     [Fact]
-    public async Task Who_waits_no_longer_gets_no_lock_later()
+    public async Task Cancelling_an_acquire_withdraws_the_request_from_the_daemon()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
         using var stop = new CancellationTokenSource();
         var acquiring = client.Locks.AcquireAsync("orders", stop.Token);
         var call = await NextCallAsync(daemon);
-        var asked = await call.NextAsync();
+        var request = await call.NextAsync();
         await stop.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => acquiring.WaitAsync(Patience));
-        Assert.Equal(asked.Acquire.Request, (await call.NextAsync()).Release.Request);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => acquiring.WaitAsync(TestTimeout));
+        Assert.Equal(request.Acquire.Request, (await call.NextAsync()).Release.Request);
     }
 
     [Fact]
-    public async Task A_refusal_is_null_or_says_why()
+    public async Task TryAcquire_returns_null_for_a_busy_lock_and_throws_without_quorum()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
         var trying = client.Locks.TryAcquireAsync("orders");
         var call = await NextCallAsync(daemon);
-        await call.RefuseAsync(await call.NextAsync(), LockRefusal.Busy);
-        Assert.Null(await trying.WaitAsync(Patience));
+        await call.RejectAsync(await call.NextAsync(), LockRefusal.Busy);
+        Assert.Null(await trying.WaitAsync(TestTimeout));
         trying = client.Locks.TryAcquireReaderAsync("orders");
         var reader = await call.NextAsync();
         Assert.Equal((LockMode.ProtectedRead, true), (reader.Acquire.Mode, reader.Acquire.NoWait));
-        await call.RefuseAsync(reader, LockRefusal.Busy);
-        Assert.Null(await trying.WaitAsync(Patience));
+        await call.RejectAsync(reader, LockRefusal.Busy);
+        Assert.Null(await trying.WaitAsync(TestTimeout));
         trying = client.Locks.TryAcquireAsync("orders");
-        await call.RefuseAsync(await call.NextAsync(), LockRefusal.NotQuorate);
-        Assert.Equal(MembershipReason.NotPossibleNow, (await Assert.ThrowsAsync<MembershipException>(() => trying.WaitAsync(Patience))).Reason);
+        await call.RejectAsync(await call.NextAsync(), LockRefusal.NotQuorate);
+        Assert.Equal(MembershipReason.NotPossibleNow, (await Assert.ThrowsAsync<MembershipException>(() => trying.WaitAsync(TestTimeout))).Reason);
         await Assert.ThrowsAsync<ArgumentException>(() => client.Locks.AcquireAsync(new string('a', LockClient.NameBytesMax + 1)));
     }
 
     [Fact]
-    public async Task Who_waits_when_a_session_ends_asks_in_the_next_one_and_who_holds_has_lost()
+    public async Task Aborted_session_loses_its_held_locks_and_retries_pending_acquires_in_a_new_session()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
-        var (call, _, held) = await HoldAsync(daemon, client);
+        await using var client = daemon.CreateClient();
+        var (call, _, held) = await AcquireAsync(daemon, client);
         var waiting = client.Locks.AcquireAsync("mail");
         Assert.Equal("mail", (await call.NextAsync()).Acquire.Name);
-        call.Break();
-        await EndAsync(held.Lost);
+        call.Abort();
+        await WaitForLossAsync(held.Lost);
         var next = await NextCallAsync(daemon);
         await next.GrantAsync(await next.NextAsync(), 8);
-        var other = await waiting.WaitAsync(Patience);
+        var other = await waiting.WaitAsync(TestTimeout);
         Assert.Equal(("mail", 8UL), (other.Name, other.FencingToken));
     }
 
@@ -154,105 +154,105 @@ public sealed class LockTests
     [InlineData("daemon stops")]
     [InlineData("connection is lost")]
     [InlineData("daemon is unresponsive")]
-    public async Task Locks_go_on_at_another_daemon(string why)
+    public async Task Held_locks_and_pending_acquires_migrate_to_another_daemon(string cause)
     {
         await using var daemon = await FakeDaemon.StartAsync();
         await using var other = await FakeDaemon.StartAsync();
-        (other.Locks.Name, daemon.Locks.Time, other.Locks.Time) = ("b", TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(10));
-        await using var client = daemon.Client(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}" });
-        var (call, asked, held) = await HoldAsync(daemon, client);
+        (other.Locks.Name, daemon.Locks.LeaseDuration, other.Locks.LeaseDuration) = ("b", TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(10));
+        await using var client = daemon.CreateClient(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}" });
+        var (call, request, held) = await AcquireAsync(daemon, client);
         var waiting = client.Locks.AcquireAsync("mail");
-        var wish = await call.NextAsync();
+        var pendingRequest = await call.NextAsync();
         held.Write([1]);
         Assert.NotNull((await call.NextAsync()).Write);
 
-        if (why == "daemon stops") await call.WriteAsync(new HoldResponse { Leaving = new LockLeaving() });
-        else if (why == "daemon is unresponsive") call.Time = null;
-        else await daemon.GoAsync();
+        if (cause == "daemon stops") await call.WriteAsync(new HoldResponse { Leaving = new LockLeaving() });
+        else if (cause == "daemon is unresponsive") call.LeaseDuration = null;
+        else await daemon.StopAsync();
         var next = await NextCallAsync(other);
         Assert.Equal("session 1 of a", (await next.NextAsync()).Resume.Session);
         held.Write([2]);   // Written during the migration, when no daemon receives it.
-        await next.GrantAsync(asked, 7);
+        await next.GrantAsync(request, 7);
         await next.WriteAsync(new HoldResponse { Resumed = new LockResumed() });
-        HoldRequest[] said = [await next.NextAsync(), await next.NextAsync()];
-        Assert.Equal(wish.Acquire, said.Single(request => request.Acquire is not null).Acquire);
-        Assert.Equal(2, Assert.Single(said.Single(request => request.Write is not null).Write.Value));
-        await next.GrantAsync(wish, 8);
-        Assert.Equal((8UL, true), ((await waiting.WaitAsync(Patience)).FencingToken, held.IsHeld));
+        HoldRequest[] requests = [await next.NextAsync(), await next.NextAsync()];
+        Assert.Equal(pendingRequest.Acquire, requests.Single(request => request.Acquire is not null).Acquire);
+        Assert.Equal(2, Assert.Single(requests.Single(request => request.Write is not null).Write.Value));
+        await next.GrantAsync(pendingRequest, 8);
+        Assert.Equal((8UL, true), ((await waiting.WaitAsync(TestTimeout)).FencingToken, held.IsHeld));
         Assert.False(held.Lost.IsCancellationRequested);
     }
 
     [Fact]
-    public async Task A_daemon_that_stops_has_the_locks_until_another_one_has_answered()
+    public async Task Session_stays_on_a_stopping_daemon_until_another_daemon_responds()
     {
         await using var daemon = await FakeDaemon.StartAsync();
         await using var other = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}" });
-        var (call, _, held) = await HoldAsync(daemon, client);
-        await other.GoAsync();
+        await using var client = daemon.CreateClient(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}" });
+        var (call, _, held) = await AcquireAsync(daemon, client);
+        await other.StopAsync();
         await call.WriteAsync(new HoldResponse { Leaving = new LockLeaving() });
         var acquiring = client.Locks.AcquireAsync("mail");
         await call.GrantAsync(await call.NextAsync(), 8);
-        Assert.True((await acquiring.WaitAsync(Patience)).IsHeld);
+        Assert.True((await acquiring.WaitAsync(TestTimeout)).IsHeld);
 
         await other.ListenAsync();
-        await daemon.GoAsync();
+        await daemon.StopAsync();
         Assert.NotNull((await (await NextCallAsync(other)).NextAsync()).Resume);
         Assert.True(held.IsHeld);
     }
 
     [Fact]
-    public async Task What_was_granted_before_there_was_time_counts_only_where_the_next_daemon_knows_it()
+    public async Task Lock_granted_without_a_lease_is_requested_again_if_the_next_daemon_does_not_confirm_it()
     {
         await using var daemon = await FakeDaemon.StartAsync();
         await using var other = await FakeDaemon.StartAsync();
-        daemon.Locks.Time = TimeSpan.Zero;
-        await using var client = daemon.Client(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}" });
+        daemon.Locks.LeaseDuration = TimeSpan.Zero;
+        await using var client = daemon.CreateClient(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}" });
         var acquiring = client.Locks.AcquireAsync("orders");
         var call = await NextCallAsync(daemon);
-        var asked = await call.NextAsync();
-        await call.GrantAsync(asked, 7);
+        var request = await call.NextAsync();
+        await call.GrantAsync(request, 7);
         await call.WriteAsync(new HoldResponse { Leaving = new LockLeaving() });
 
         var next = await NextCallAsync(other);
         Assert.NotNull((await next.NextAsync()).Resume);
         await next.WriteAsync(new HoldResponse { Resumed = new LockResumed() });
-        Assert.Equal(asked.Acquire, (await next.NextAsync()).Acquire);
-        await next.GrantAsync(asked, 8);
-        Assert.Equal(8UL, (await acquiring.WaitAsync(Patience)).FencingToken);
+        Assert.Equal(request.Acquire, (await next.NextAsync()).Acquire);
+        await next.GrantAsync(request, 8);
+        Assert.Equal(8UL, (await acquiring.WaitAsync(TestTimeout)).FencingToken);
     }
 
     [Fact]
-    public async Task What_another_daemon_does_not_know_is_lost()
+    public async Task Lock_is_lost_if_the_next_daemon_does_not_confirm_it_after_migration()
     {
         await using var daemon = await FakeDaemon.StartAsync();
         await using var other = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}" });
-        var (_, _, held) = await HoldAsync(daemon, client);
-        await daemon.GoAsync();
+        await using var client = daemon.CreateClient(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}" });
+        var (_, _, held) = await AcquireAsync(daemon, client);
+        await daemon.StopAsync();
         var next = await NextCallAsync(other);
         await next.WriteAsync(new HoldResponse { Resumed = new LockResumed() });
-        await EndAsync(held.Lost);
+        await WaitForLossAsync(held.Lost);
     }
 
     [Fact]
-    public async Task A_client_that_is_disposed_says_its_last_word()
+    public async Task Disposing_a_client_closes_its_lock_session_gracefully()
     {
         await using var daemon = await FakeDaemon.StartAsync();
         LockCall call;
-        await using (var client = daemon.Client())
+        await using (var client = daemon.CreateClient())
         {
-            (call, _, _) = await HoldAsync(daemon, client);
+            (call, _, _) = await AcquireAsync(daemon, client);
         }
 
-        await call.EndAsync();
+        await call.WaitForCompletionAsync();
     }
 
     [Fact]
-    public async Task A_singleton_works_while_it_has_its_lock_and_gives_it_back_when_the_host_stops()
+    public async Task Cluster_singleton_runs_while_it_holds_its_lock_and_stops_with_the_host()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        var work = new Work();
+        var work = new WorkerLog();
         var builder = Host.CreateApplicationBuilder();
         builder.Services.AddMembership(options => (options.Endpoint, options.ReconnectDelayMin, options.ReconnectDelayMax) = (daemon.SocketPath, TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(1)));
         builder.Services.AddSingleton(work).AddClusterSingleton<Worker>("mailer");
@@ -262,7 +262,7 @@ public sealed class LockTests
         var call = await NextCallAsync(daemon);
         await call.GrantAsync(await call.NextAsync(), 7);
         Assert.Equal((7UL, false), await work.NextAsync());
-        call.Break();
+        call.Abort();
         Assert.Equal((7UL, true), await work.NextAsync());
         call = await NextCallAsync(daemon);
         await call.GrantAsync(await call.NextAsync(), 8);
@@ -272,16 +272,16 @@ public sealed class LockTests
     }
 
     /// <summary>Records each start and end of a worker, with its fencing token.</summary>
-    private sealed class Work
+    private sealed class WorkerLog
     {
         private readonly Channel<(ulong Token, bool HasEnded)> _steps = Channel.CreateUnbounded<(ulong, bool)>();
 
         public void Add(ulong token, bool hasEnded) => _steps.Writer.TryWrite((token, hasEnded));
 
-        public async Task<(ulong Token, bool HasEnded)> NextAsync() => await _steps.Reader.ReadAsync().AsTask().WaitAsync(Patience);
+        public async Task<(ulong Token, bool HasEnded)> NextAsync() => await _steps.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
     }
 
-    private sealed class Worker(Work work) : IClusterSingleton
+    private sealed class Worker(WorkerLog work) : IClusterSingleton
     {
         public async Task RunAsync(HeldLock held, CancellationToken cancellationToken)
         {
@@ -292,34 +292,34 @@ public sealed class LockTests
     }
 
     [Fact]
-    public async Task The_first_daemon_that_answers_gives_the_locks()
+    public async Task Locks_are_acquired_from_the_first_reachable_daemon()
     {
         await using var silent = await FakeDaemon.StartAsync();
         await using var daemon = await FakeDaemon.StartAsync();
-        await silent.GoAsync();
+        await silent.StopAsync();
         await using var client = MembershipClient.Create(new MembershipClientOptions { Endpoint = $"unix://{silent.SocketPath},unix://{daemon.SocketPath}" });
 
-        var (_, asked, _) = await HoldAsync(daemon, client);
+        var (_, request, _) = await AcquireAsync(daemon, client);
 
-        Assert.Equal("orders", asked.Acquire.Name);
+        Assert.Equal("orders", request.Acquire.Name);
     }
 
     /// <summary>Makes the client acquire the lock "orders" with fencing token 7.</summary>
-    private static async Task<(LockCall Call, HoldRequest Asked, HeldLock Held)> HoldAsync(FakeDaemon daemon, MembershipClient client, uint takings = 0)
+    private static async Task<(LockCall Call, HoldRequest Request, HeldLock Held)> AcquireAsync(FakeDaemon daemon, MembershipClient client, uint acquisitionLimit = 0)
     {
         var acquiring = client.Locks.AcquireAsync("orders");
         var call = await NextCallAsync(daemon);
-        var asked = await call.NextAsync();
-        await call.GrantAsync(asked, 7, takings);
-        return (call, asked, await acquiring.WaitAsync(Patience));
+        var request = await call.NextAsync();
+        await call.GrantAsync(request, 7, acquisitionLimit);
+        return (call, request, await acquiring.WaitAsync(TestTimeout));
     }
 
-    private static async Task<LockCall> NextCallAsync(FakeDaemon daemon) => await daemon.Locks.Programs.Reader.ReadAsync().AsTask().WaitAsync(Patience);
+    private static async Task<LockCall> NextCallAsync(FakeDaemon daemon) => await daemon.Locks.Calls.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
 
-    private static async Task EndAsync(CancellationToken lost)
+    private static async Task WaitForLossAsync(CancellationToken lost)
     {
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var ending = lost.Register(ended.SetResult);
-        await ended.Task.WaitAsync(Patience, CancellationToken.None);
+        await ended.Task.WaitAsync(TestTimeout, CancellationToken.None);
     }
 }

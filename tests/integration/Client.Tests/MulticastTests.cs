@@ -6,19 +6,19 @@ namespace Membership.Client.Tests;
 
 public sealed class MulticastTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(20);
 
     [Fact]
-    public async Task Receipts_come_in_the_order_of_sending_and_many_messages_share_a_request()
+    public async Task Messages_are_batched_and_receipts_arrive_in_send_order()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
         await using var stream = await client.OpenMulticastAsync(new MulticastOptions { MaxOutstanding = 500 });
         var reading = ReadAsync(stream);
 
-        for (int number = 0; number < 10_000; number++) await stream.SendAsync(new byte[20]).AsTask().WaitAsync(Patience);
-        await stream.CompleteAsync().WaitAsync(Patience);
-        var receipts = await reading.WaitAsync(Patience);
+        for (int number = 0; number < 10_000; number++) await stream.SendAsync(new byte[20]).AsTask().WaitAsync(TestTimeout);
+        await stream.CompleteAsync().WaitAsync(TestTimeout);
+        var receipts = await reading.WaitAsync(TestTimeout);
 
         Assert.Equal(Enumerable.Range(1, 10_000).Select(number => (long)number), receipts.Select(receipt => receipt.Number));
         Assert.Equal(receipts.Select(receipt => (ulong)receipt.Number), receipts.Select(receipt => receipt.Seq));
@@ -27,11 +27,11 @@ public sealed class MulticastTests
     }
 
     [Fact]
-    public async Task Sending_waits_while_too_many_messages_are_on_their_way()
+    public async Task Send_waits_while_too_many_messages_are_in_flight()
     {
         await using var daemon = await FakeDaemon.StartAsync();
         daemon.Service.HoldReceipts = new TaskCompletionSource();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
         await using var stream = await client.OpenMulticastAsync(new MulticastOptions { MaxOutstanding = 3 });
         for (int number = 0; number < 3; number++) Assert.True(stream.SendAsync(new byte[1]).AsTask().IsCompletedSuccessfully);
 
@@ -40,32 +40,32 @@ public sealed class MulticastTests
         daemon.Service.HoldReceipts.SetResult();
         await foreach (var _ in stream.ReadReceiptsAsync()) break;
 
-        await fourth.WaitAsync(Patience);
+        await fourth.WaitAsync(TestTimeout);
         Assert.Equal(4, stream.AcceptedCount);
     }
 
     [Fact]
-    public async Task Refused_message_has_a_receipt_that_says_why()
+    public async Task Rejected_message_gets_a_receipt_with_the_reason()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Service.Refuse = "b";
-        await using var client = daemon.Client();
+        daemon.Service.RejectedPayload = "b";
+        await using var client = daemon.CreateClient();
         await using var stream = await client.OpenMulticastAsync();
 
         foreach (string text in (string[])["a", "b", "c"]) await stream.SendAsync(Encoding.UTF8.GetBytes(text));
-        await stream.CompleteAsync().WaitAsync(Patience);
-        var receipts = await ReadAsync(stream).WaitAsync(Patience);
+        await stream.CompleteAsync().WaitAsync(TestTimeout);
+        var receipts = await ReadAsync(stream).WaitAsync(TestTimeout);
 
         Assert.Equal([true, false, true], receipts.Select(receipt => receipt.IsDelivered));
         Assert.Equal("the message is not wanted", receipts[1].Failure);
     }
 
     [Fact]
-    public async Task Failure_on_the_way_tells_what_is_confirmed_and_what_is_not_known()
+    public async Task Stream_failure_reports_the_numbers_of_confirmed_and_unconfirmed_messages()
     {
         await using var daemon = await FakeDaemon.StartAsync();
         daemon.Service.FailMulticastAfter = 7;
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
         await using var stream = await client.OpenMulticastAsync();
         for (int number = 0; number < 10; number++) await stream.SendAsync(new byte[1]);
 
@@ -84,26 +84,26 @@ public sealed class MulticastTests
     }
 
     [Fact]
-    public async Task Sender_that_waits_for_room_hears_of_a_lost_connection()
+    public async Task Send_waiting_for_capacity_fails_when_the_connection_is_lost()
     {
         await using var daemon = await FakeDaemon.StartAsync();
         daemon.Service.HoldReceipts = new TaskCompletionSource();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
         await using var stream = await client.OpenMulticastAsync(new MulticastOptions { MaxOutstanding = 1 });
         await stream.SendAsync(new byte[1]);
 
         var waiting = stream.SendAsync(new byte[1]).AsTask();
-        await daemon.GoAsync();
+        await daemon.StopAsync();
 
-        var interrupted = await Assert.ThrowsAsync<MulticastInterruptedException>(() => waiting.WaitAsync(Patience));
+        var interrupted = await Assert.ThrowsAsync<MulticastInterruptedException>(() => waiting.WaitAsync(TestTimeout));
         Assert.Equal(1, interrupted.Unconfirmed);
     }
 
     [Fact]
-    public async Task Disposing_flushes()
+    public async Task Disposing_the_stream_flushes_pending_messages()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
         var stream = await client.OpenMulticastAsync();
         for (int number = 0; number < 1000; number++) await stream.SendAsync(new byte[100]);
 
@@ -117,19 +117,19 @@ public sealed class MulticastTests
     public async Task Single_message_of_the_largest_size_gets_its_receipt()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
 
-        var receipt = await client.MulticastAsync(new byte[16 << 20]).WaitAsync(Patience);
+        var receipt = await client.MulticastAsync(new byte[16 << 20]).WaitAsync(TestTimeout);
 
         Assert.True(receipt.IsDelivered);
         Assert.Equal(1UL, receipt.Seq);
     }
 
     [Fact]
-    public async Task Status_and_its_failures_are_typed()
+    public async Task GetStatus_returns_the_status_and_grpc_errors_map_to_typed_reasons()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
 
         Assert.Equal("fake", (await client.GetStatusAsync()).Cluster);
         daemon.Service.StatusFailure = new Status(StatusCode.PermissionDenied, "you are not an operator");

@@ -11,9 +11,9 @@ namespace Membership.Client.Tests;
 /// <summary>Tests forward compatibility with a newer daemon. The client reads the fields that it knows, skips the others and keeps its streams open.</summary>
 public sealed class NewerDaemonTests : IAsyncLifetime, IDisposable
 {
-    private const GroupReason LaterReason = (GroupReason)99;
-    private const DeliveryLevel LaterLevel = (DeliveryLevel)77;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private const GroupReason UnknownReason = (GroupReason)99;
+    private const DeliveryLevel UnknownLevel = (DeliveryLevel)77;
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(20);
 
     private static readonly GetStatusResponse Status = new()
     {
@@ -49,44 +49,44 @@ public sealed class NewerDaemonTests : IAsyncLifetime, IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Fact]
-    public void Unknown_fields_at_every_depth_leave_the_known_ones_as_they_were()
+    public void Unknown_fields_at_every_depth_do_not_affect_known_fields()
     {
-        var read = GetStatusResponse.Parser.ParseFrom(Newer.Bytes(Status));
+        var read = GetStatusResponse.Parser.ParseFrom(NewerMessage.SerializeWithUnknownFields(Status));
 
         Assert.Equal(Json(Status), Json(read));
         Assert.NotEqual(Status.CalculateSize(), read.CalculateSize());   // Proves that the unknown fields were present.
     }
 
     [Fact]
-    public async Task Status_is_read()
+    public async Task Status_with_unknown_fields_is_parsed()
     {
         Assert.Equal(Json(Status), Json(await _client.GetStatusAsync()));
     }
 
     [Fact]
-    public async Task Watch_goes_on_from_one_view_to_the_next()
+    public async Task View_watch_continues_across_responses_with_unknown_fields()
     {
         await using var views = _client.WatchViewsAsync().GetAsyncEnumerator();
 
         foreach (ulong revision in new ulong[] { 1, 2, 3 })
         {
-            Assert.True(await views.MoveNextAsync().AsTask().WaitAsync(Patience));
+            Assert.True(await views.MoveNextAsync().AsTask().WaitAsync(TestTimeout));
             Assert.Equal(Json(View(revision)), Json(views.Current));
         }
     }
 
     [Fact]
-    public async Task Group_goes_on_over_an_event_a_reason_and_a_level_of_a_later_version()
+    public async Task Group_tolerates_an_unknown_event_kind_reason_and_delivery_level()
     {
-        await using var group = await _client.JoinAsync("orders").WaitAsync(Patience);
+        await using var group = await _client.JoinAsync("orders").WaitAsync(TestTimeout);
 
-        var seen = await GroupReading.ReadAsync(group, 2, Patience);
+        var seen = await GroupUpdateReader.ReadAsync(group, 2, TestTimeout);
 
         var joined = Assert.IsType<GroupUpdate.MembersChanged>(seen[0]);
-        Assert.Equal((LaterReason, group.Self), (joined.Reason, Assert.Single(joined.Joined)));
+        Assert.Equal((UnknownReason, group.Self), (joined.Reason, Assert.Single(joined.Joined)));
         var message = Assert.IsType<GroupUpdate.Message>(seen[1]);
-        Assert.Equal((LaterLevel, "still here"), (message.Level, message.Text));
-        await group.SendAsync("a"u8.ToArray()).WaitAsync(Patience);
+        Assert.Equal((UnknownLevel, "still here"), (message.Level, message.Text));
+        await group.SendAsync("a"u8.ToArray()).WaitAsync(TestTimeout);
     }
 
     private static View View(ulong revision) => new()
@@ -101,12 +101,12 @@ public sealed class NewerDaemonTests : IAsyncLifetime, IDisposable
 
     private sealed class NewerMembership : MembershipService.MembershipServiceBase
     {
-        public override Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context) => Task.FromResult(Newer.Of(Status));
+        public override Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context) => Task.FromResult(NewerMessage.WithUnknownFields(Status));
 
         public override async Task WatchViews(WatchViewsRequest request, IServerStreamWriter<WatchViewsResponse> responseStream, ServerCallContext context)
         {
-            await responseStream.WriteAsync(Newer.Of(new WatchViewsResponse { Boot = "00000000000000a1" }));
-            for (ulong revision = 1; revision <= 3; revision++) await responseStream.WriteAsync(Newer.Of(new WatchViewsResponse { View = View(revision) }));
+            await responseStream.WriteAsync(NewerMessage.WithUnknownFields(new WatchViewsResponse { Boot = "00000000000000a1" }));
+            for (ulong revision = 1; revision <= 3; revision++) await responseStream.WriteAsync(NewerMessage.WithUnknownFields(new WatchViewsResponse { View = View(revision) }));
         }
     }
 
@@ -118,18 +118,18 @@ public sealed class NewerDaemonTests : IAsyncLifetime, IDisposable
         {
             while (await requestStream.MoveNext(context.CancellationToken))
             {
-                foreach (var told in Answer(requestStream.Current)) await responseStream.WriteAsync(Newer.Of(new GroupResponse { Events = { told } }), context.CancellationToken);
+                foreach (var response in CreateResponses(requestStream.Current)) await responseStream.WriteAsync(NewerMessage.WithUnknownFields(new GroupResponse { Events = { response } }), context.CancellationToken);
             }
         }
 
-        private static GroupEvent[] Answer(GroupRequest request) => request.RequestCase switch
+        private static GroupEvent[] CreateResponses(GroupRequest request) => request.RequestCase switch
         {
             GroupRequest.RequestOneofCase.Open => [new GroupEvent { Opened = new SessionOpened { Self = Self, Boot = "00000000000000a1" } }],
             GroupRequest.RequestOneofCase.Join =>
             [
-                new GroupEvent { Position = 1, Membership = new GroupMembership { Handle = 1, Members = { Self }, Joined = { Self }, Reason = LaterReason } },
+                new GroupEvent { Position = 1, Membership = new GroupMembership { Handle = 1, Members = { Self }, Joined = { Self }, Reason = UnknownReason } },
                 new GroupEvent { TNs = 5 },   // An event of a kind that this client does not know.
-                new GroupEvent { Position = 2, Message = new GroupMessage { Handle = 1, Sender = Self, Level = LaterLevel, Payload = ByteString.CopyFromUtf8("still here") } },
+                new GroupEvent { Position = 2, Message = new GroupMessage { Handle = 1, Sender = Self, Level = UnknownLevel, Payload = ByteString.CopyFromUtf8("still here") } },
             ],
             GroupRequest.RequestOneofCase.Send => [new GroupEvent { Receipts = new SendReceipts { Receipts = { new Receipt { Counter = 1 } } } }],
             GroupRequest.RequestOneofCase.Leave => [new GroupEvent { Position = 3, Membership = new GroupMembership { Handle = 1, Left = { Self }, Reason = GroupReason.Leave } }],
@@ -139,21 +139,21 @@ public sealed class NewerDaemonTests : IAsyncLifetime, IDisposable
 }
 
 /// <summary>Builds messages as a newer daemon would send them, with unknown fields of all wire types at every nesting depth.</summary>
-internal static class Newer
+internal static class NewerMessage
 {
     private const int FirstUnknownField = 1000;
 
-    public static T Of<T>(T message)
+    public static T WithUnknownFields<T>(T message)
         where T : IMessage, new()
     {
-        var told = new T();
-        told.MergeFrom(Bytes(message));   // Parsing preserves unknown fields.
-        return told;
+        var response = new T();
+        response.MergeFrom(SerializeWithUnknownFields(message));   // Parsing preserves unknown fields.
+        return response;
     }
 
-    public static byte[] Bytes(IMessage message) => Bytes(message.ToByteArray(), message.Descriptor);
+    public static byte[] SerializeWithUnknownFields(IMessage message) => SerializeWithUnknownFields(message.ToByteArray(), message.Descriptor);
 
-    private static byte[] Bytes(ReadOnlySpan<byte> message, MessageDescriptor descriptor)
+    private static byte[] SerializeWithUnknownFields(ReadOnlySpan<byte> message, MessageDescriptor descriptor)
     {
         using var bytes = new MemoryStream();
         using var output = new CodedOutputStream(bytes);
@@ -163,7 +163,7 @@ internal static class Newer
             if (fields.IsBytes && descriptor.FindFieldByNumber(fields.Field) is { FieldType: FieldType.Message } inner)
             {
                 output.WriteTag(fields.Field, WireFormat.WireType.LengthDelimited);
-                output.WriteBytes(ByteString.CopyFrom(Bytes(fields.Bytes, inner.MessageType)));
+                output.WriteBytes(ByteString.CopyFrom(SerializeWithUnknownFields(fields.Bytes, inner.MessageType)));
                 continue;
             }
             output.Flush();

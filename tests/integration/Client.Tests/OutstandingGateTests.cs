@@ -5,7 +5,7 @@ namespace Membership.Client.Tests;
 public sealed class OutstandingGateTests
 {
     [Fact]
-    public void Messages_enter_up_to_either_bound()
+    public void Messages_are_admitted_up_to_the_count_limit_and_the_byte_limit()
     {
         var gate = new OutstandingGate(maxMessages: 3, maxBytes: 100);
 
@@ -19,7 +19,7 @@ public sealed class OutstandingGateTests
     }
 
     [Fact]
-    public async Task Message_larger_than_all_the_room_enters_alone_and_nobody_overtakes_it()
+    public async Task Message_above_the_byte_limit_is_admitted_alone_and_is_not_overtaken()
     {
         var gate = new OutstandingGate(maxMessages: 10, maxBytes: 100);
         Assert.True(gate.TryEnter(1));
@@ -36,7 +36,7 @@ public sealed class OutstandingGateTests
     }
 
     [Fact]
-    public async Task Waiting_ends_by_cancel_without_blocking_those_behind()
+    public async Task Cancelled_waiter_does_not_block_later_waiters()
     {
         var gate = new OutstandingGate(maxMessages: 10, maxBytes: 100);
         Assert.True(gate.TryEnter(90));
@@ -51,7 +51,7 @@ public sealed class OutstandingGateTests
     }
 
     [Fact]
-    public async Task Closing_refuses_those_who_wait_and_those_who_come()
+    public async Task Closing_the_gate_rejects_waiting_and_new_messages()
     {
         var gate = new OutstandingGate(maxMessages: 1, maxBytes: 100);
         Assert.True(gate.TryEnter(1));

@@ -21,11 +21,11 @@ public sealed class OverflowTests
         Assert.Equal(TimeSpan.MaxValue, Delays.Backoff(TimeSpan.MaxValue, TimeSpan.MaxValue, int.MaxValue));
 
     [Fact]
-    public void No_limit_plus_a_limit_is_no_limit() =>
+    public void Sum_of_an_infinite_and_a_finite_timeout_is_infinite() =>
         Assert.Equal(Timeout.InfiniteTimeSpan, Delays.Sum(TimeSpan.FromSeconds(5), Timeout.InfiniteTimeSpan));
 
     [Fact]
-    public async Task Locks_groups_and_calls_work_with_the_largest_time_limits()
+    public async Task Locks_groups_and_calls_work_with_the_largest_timeouts()
     {
         await using var cluster = new LoopbackCluster(1, timing: "wan");
         await cluster.StartAllAsync();

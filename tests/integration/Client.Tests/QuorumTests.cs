@@ -4,16 +4,16 @@ namespace Membership.Client.Tests;
 
 public sealed class QuorumTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(20);
 
     [Fact]
-    public async Task Quorum_is_told_as_the_daemon_sees_it_now()
+    public async Task GetQuorum_returns_the_current_quorum_state_of_the_daemon()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Quorum.Decide(true, 3);
-        await using var client = daemon.Client();
+        daemon.Quorum.Publish(true, 3);
+        await using var client = daemon.CreateClient();
 
-        var quorum = await client.GetQuorumAsync().WaitAsync(Patience);
+        var quorum = await client.GetQuorumAsync().WaitAsync(TestTimeout);
 
         Assert.True(quorum.Quorate);
         Assert.Equal("3 of 3 votes, need 2", quorum.Reason);
@@ -23,30 +23,30 @@ public sealed class QuorumTests
     [InlineData(60_000, 0, true)]
     [InlineData(60_000, 30_000, false)]
     [InlineData(0, 0, false)]
-    public async Task The_exclusive_time_is_now_when_it_has_begun_and_something_is_left(long forMs, long inMs, bool isNow)
+    public async Task Exclusive_time_is_active_only_after_it_has_begun_and_before_it_expires(long quorateForMs, long exclusiveInMs, bool isNow)
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Quorum.Decide(true, 3);
-        daemon.Quorum.Tell(forMs, inMs);
-        await using var client = daemon.Client();
+        daemon.Quorum.Publish(true, 3);
+        daemon.Quorum.SetLeaseTimes(quorateForMs, exclusiveInMs);
+        await using var client = daemon.CreateClient();
 
-        var time = await client.GetExclusiveTimeAsync().WaitAsync(Patience);
+        var time = await client.GetExclusiveTimeAsync().WaitAsync(TestTimeout);
 
         Assert.Equal(isNow, time.IsNow);
-        Assert.InRange(time.Left, TimeSpan.Zero, TimeSpan.FromMilliseconds(forMs));
-        Assert.InRange(time.BeginsIn, TimeSpan.Zero, TimeSpan.FromMilliseconds(inMs));
+        Assert.InRange(time.Left, TimeSpan.Zero, TimeSpan.FromMilliseconds(quorateForMs));
+        Assert.InRange(time.BeginsIn, TimeSpan.Zero, TimeSpan.FromMilliseconds(exclusiveInMs));
         Assert.Equal("3 of 3 votes, need 2", time.Quorum.Reason);
     }
 
     [Fact]
-    public void An_exclusive_time_runs_out_by_the_clock_of_the_program_counted_from_the_question()
+    public void Exclusive_time_expires_on_the_client_clock_counted_from_the_request()
     {
-        var clock = new HandClock();
-        var answer = new V1.Quorum { Quorate = true, QuorateUntilNs = 2, ExclusiveFromNs = 1, QuorateForMs = 2000, ExclusiveInMs = 0 };
-        var asked = clock.GetTimestamp();
+        var clock = new SettableClock();
+        var response = new V1.Quorum { Quorate = true, QuorateUntilNs = 2, ExclusiveFromNs = 1, QuorateForMs = 2000, ExclusiveInMs = 0 };
+        var requestedAt = clock.GetTimestamp();
         clock.Now += TimeSpan.FromMilliseconds(300); // The response took this long to arrive.
 
-        var time = ExclusiveTime.FromQuorum(answer, clock, asked, isLocal: true);
+        var time = ExclusiveTime.FromQuorum(response, clock, requestedAt, isLocal: true);
 
         Assert.Equal((true, TimeSpan.FromMilliseconds(1700)), (time.IsNow, time.Left));
         clock.Now += TimeSpan.FromMilliseconds(1699);
@@ -56,12 +56,12 @@ public sealed class QuorumTests
     }
 
     [Fact]
-    public void The_clock_of_another_machine_may_run_unlike_by_a_fifth()
+    public void Exclusive_time_from_a_remote_daemon_allows_for_20_percent_clock_drift()
     {
-        var clock = new HandClock();
-        var answer = new V1.Quorum { Quorate = true, QuorateUntilNs = 2, ExclusiveFromNs = 1, QuorateForMs = 8000, ExclusiveInMs = 800 };
+        var clock = new SettableClock();
+        var response = new V1.Quorum { Quorate = true, QuorateUntilNs = 2, ExclusiveFromNs = 1, QuorateForMs = 8000, ExclusiveInMs = 800 };
 
-        var time = ExclusiveTime.FromQuorum(answer, clock, clock.GetTimestamp(), isLocal: false);
+        var time = ExclusiveTime.FromQuorum(response, clock, clock.GetTimestamp(), isLocal: false);
 
         Assert.Equal((TimeSpan.FromMilliseconds(6400), TimeSpan.FromMilliseconds(960)), (time.Left, time.BeginsIn));
         clock.Now += TimeSpan.FromMilliseconds(959);
@@ -71,7 +71,7 @@ public sealed class QuorumTests
     }
 
     /// <summary>A monotonic clock that the test advances manually.</summary>
-    private sealed class HandClock : TimeProvider
+    private sealed class SettableClock : TimeProvider
     {
         public TimeSpan Now { get; set; }
 
@@ -83,30 +83,30 @@ public sealed class QuorumTests
     }
 
     [Fact]
-    public async Task Calls_are_answered_with_a_clock_that_stands_still_and_without_a_limit()
+    public async Task Calls_succeed_with_a_stopped_clock_and_with_an_infinite_timeout()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Quorum.Decide(true, 3);
-        await using var stopped = daemon.Client(options => options with { TimeProvider = new HandClock() });
-        await using var endless = daemon.Client(options => options with { CallTimeout = Timeout.InfiniteTimeSpan });
+        daemon.Quorum.Publish(true, 3);
+        await using var stopped = daemon.CreateClient(options => options with { TimeProvider = new SettableClock() });
+        await using var endless = daemon.CreateClient(options => options with { CallTimeout = Timeout.InfiniteTimeSpan });
 
-        Assert.True((await stopped.GetQuorumAsync().WaitAsync(Patience)).Quorate);
-        Assert.True((await endless.GetQuorumAsync().WaitAsync(Patience)).Quorate);
+        Assert.True((await stopped.GetQuorumAsync().WaitAsync(TestTimeout)).Quorate);
+        Assert.True((await endless.GetQuorumAsync().WaitAsync(TestTimeout)).Quorate);
     }
 
     [Fact]
-    public async Task Watch_goes_on_after_a_lost_connection_without_gap_or_repetition()
+    public async Task Quorum_watch_resumes_after_a_lost_connection_without_gaps_or_duplicates()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Quorum.Decide(true, 3);
-        await using var client = daemon.Client();
+        daemon.Quorum.Publish(true, 3);
+        await using var client = daemon.CreateClient();
         await using var records = client.WatchQuorumAsync().GetAsyncEnumerator();
         Assert.Equal(1UL, (await NextAsync(records)).Revision);
 
-        await daemon.GoAsync();
+        await daemon.StopAsync();
         var next = NextAsync(records);
-        daemon.Quorum.Decide(true, 2);
-        daemon.Quorum.Decide(false, 1);
+        daemon.Quorum.Publish(true, 2);
+        daemon.Quorum.Publish(false, 1);
         await daemon.ListenAsync();
 
         Assert.Equal(2UL, (await next).Revision);
@@ -115,17 +115,17 @@ public sealed class QuorumTests
     }
 
     [Fact]
-    public async Task Watch_follows_a_daemon_that_counts_from_one_again()
+    public async Task Quorum_watch_continues_after_a_daemon_restart_resets_the_revision()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        for (int number = 0; number < 4; number++) daemon.Quorum.Decide(true, 3);
-        await using var client = daemon.Client();
+        for (int number = 0; number < 4; number++) daemon.Quorum.Publish(true, 3);
+        await using var client = daemon.CreateClient();
         await using var records = client.WatchQuorumAsync().GetAsyncEnumerator();
         Assert.Equal(4UL, (await NextAsync(records)).Revision);
 
         var next = NextAsync(records);
-        await daemon.RebornAsync("00000000000000b2");
-        daemon.Quorum.Decide(false, 1);
+        await daemon.RestartAsNewIncarnationAsync("00000000000000b2");
+        daemon.Quorum.Publish(false, 1);
 
         Assert.Equal((1UL, false), ((await next).Revision, records.Current.Quorate));
         Assert.Equal((4UL, "00000000000000a1"), (daemon.Quorum.WatchRequests[^1].AfterRevision, daemon.Quorum.WatchRequests[^1].Boot));
@@ -133,7 +133,7 @@ public sealed class QuorumTests
 
     private static async Task<V1.Quorum> NextAsync(IAsyncEnumerator<V1.Quorum> records)
     {
-        Assert.True(await records.MoveNextAsync().AsTask().WaitAsync(Patience));
+        Assert.True(await records.MoveNextAsync().AsTask().WaitAsync(TestTimeout));
         return records.Current;
     }
 }

@@ -5,7 +5,7 @@ namespace Membership.Client.Tests;
 public sealed class ReadWindowTests
 {
     [Fact]
-    public void Much_that_was_read_is_credited_at_once_and_little_of_it_together_when_it_has_settled()
+    public void Credit_is_returned_at_the_threshold_and_smaller_amounts_only_on_a_flush()
     {
         var window = new ReadWindow(1600);
         window.Open();
@@ -23,7 +23,7 @@ public sealed class ReadWindowTests
     }
 
     [Fact]
-    public void What_came_on_an_earlier_connection_earns_no_credit()
+    public void Bytes_received_on_an_earlier_connection_earn_no_credit()
     {
         var window = new ReadWindow(1600);
         window.Open();

@@ -8,12 +8,12 @@ namespace Membership.Client.Tests;
 public sealed class RemoteTests : IAsyncLifetime, IAsyncDisposable
 {
     private const int Nodes = 2;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(30);
     private readonly LoopbackCluster _cluster = new(Nodes, "api: { tcp: \"{api}\", roles: { app: [\"cert:program\"], read: [\"cert:reader\"] } }\n");
 
     public Task InitializeAsync()
     {
-        _cluster.MakeCertificates();
+        _cluster.CreateCertificates();
         return _cluster.StartAllAsync();
     }
 
@@ -22,17 +22,17 @@ public sealed class RemoteTests : IAsyncLifetime, IAsyncDisposable
     Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
 
     [Fact]
-    public async Task Views_groups_and_messages_work_over_mutual_tls_as_over_the_socket()
+    public async Task Views_groups_and_messages_work_over_mutual_tls()
     {
-        var files = _cluster.MakeClient("program");
+        var files = _cluster.IssueClientCertificate("program");
         await using var first = Client(1, files);
         await using var second = Client(2, files);
 
         await using var views = first.WatchViewsAsync().GetAsyncEnumerator();
-        Assert.True(await views.MoveNextAsync().AsTask().WaitAsync(Patience));
-        await using var reading = await first.JoinAsync("orders").WaitAsync(Patience);
-        await using var sending = await second.JoinAsync("orders").WaitAsync(Patience);
-        var receipt = await sending.SendAsync("over the wire"u8.ToArray(), V1.DeliveryLevel.Safe).WaitAsync(Patience);
+        Assert.True(await views.MoveNextAsync().AsTask().WaitAsync(TestTimeout));
+        await using var reading = await first.JoinAsync("orders").WaitAsync(TestTimeout);
+        await using var sending = await second.JoinAsync("orders").WaitAsync(TestTimeout);
+        var receipt = await sending.SendAsync("over the wire"u8.ToArray(), V1.DeliveryLevel.Safe).WaitAsync(TestTimeout);
         var message = await FirstMessageAsync(reading);
 
         Assert.Equal(Nodes, views.Current.Members.Count);
@@ -42,25 +42,25 @@ public sealed class RemoteTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    public async Task Group_over_mutual_tls_is_joined_again_after_its_daemon_was_killed()
+    public async Task Group_over_mutual_tls_is_rejoined_after_its_daemon_was_killed()
     {
-        await using var client = Client(1, _cluster.MakeClient("program"));
-        await using var group = await client.JoinAsync("orders").WaitAsync(Patience);
+        await using var client = Client(1, _cluster.IssueClientCertificate("program"));
+        await using var group = await client.JoinAsync("orders").WaitAsync(TestTimeout);
 
         _cluster.Kill(1);
         _cluster.Start(1);
-        var seen = await GroupReading.ReadAsync(group, 3, Patience);
+        var seen = await GroupUpdateReader.ReadAsync(group, 3, TestTimeout);
 
-        Assert.Equal(["+1 =1", "interrupted Unavailable", "+1 =1"], seen.Select(GroupReading.Describe));
+        Assert.Equal(["+1 =1", "interrupted Unavailable", "+1 =1"], seen.Select(GroupUpdateReader.Describe));
     }
 
     [Fact]
-    public async Task Certificate_without_the_role_is_refused_with_the_role_it_needs()
+    public async Task Certificate_without_the_required_role_is_denied_and_the_error_names_that_role()
     {
-        await using var client = Client(1, _cluster.MakeClient("reader"));
+        await using var client = Client(1, _cluster.IssueClientCertificate("reader"));
 
-        var status = await client.GetStatusAsync().WaitAsync(Patience);
-        var refused = await Assert.ThrowsAsync<MembershipException>(() => client.JoinAsync("orders").WaitAsync(Patience));
+        var status = await client.GetStatusAsync().WaitAsync(TestTimeout);
+        var refused = await Assert.ThrowsAsync<MembershipException>(() => client.JoinAsync("orders").WaitAsync(TestTimeout));
 
         Assert.Equal("n1", status.NodeName);
         Assert.Equal((MembershipReason.Denied, "PERMISSION_DENIED", "app"), (refused.Reason, refused.Word, refused.Metadata["role_needed"]));
@@ -68,15 +68,15 @@ public sealed class RemoteTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    public async Task Daemon_that_is_not_vouched_for_is_not_talked_to()
+    public async Task Client_rejects_a_daemon_whose_certificate_is_from_an_untrusted_ca()
     {
-        var files = _cluster.MakeClient("program");
+        var files = _cluster.IssueClientCertificate("program");
         var other = CertificateAuthority.Create("loopback authority", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));   // A different CA with the same name.
         var authorities = Path.Combine(_cluster.Folder, "other.pem");
         await File.WriteAllTextAsync(authorities, other.CertificatePem);
         await using var client = Client(1, files with { Authorities = authorities });
 
-        var refused = await Assert.ThrowsAsync<MembershipException>(() => client.GetStatusAsync().WaitAsync(Patience));
+        var refused = await Assert.ThrowsAsync<MembershipException>(() => client.GetStatusAsync().WaitAsync(TestTimeout));
 
         Assert.Equal((MembershipReason.Denied, null), (refused.Reason, refused.Word));
     }
@@ -85,14 +85,14 @@ public sealed class RemoteTests : IAsyncLifetime, IAsyncDisposable
     {
         Endpoint = _cluster.Remote(node).GetLeftPart(UriPartial.Authority),
         Tls = files,
-        ConnectFor = Patience,
+        ConnectFor = TestTimeout,
         ReconnectDelayMin = TimeSpan.FromMilliseconds(20),
         CallTimeout = TimeSpan.FromSeconds(10),
     });
 
     private static async Task<GroupUpdate.Message> FirstMessageAsync(ProcessGroup group)
     {
-        using var limit = new CancellationTokenSource(Patience);
+        using var limit = new CancellationTokenSource(TestTimeout);
         await foreach (var update in group.ReadAllAsync(limit.Token))
         {
             if (update is GroupUpdate.Message message) return message;

@@ -5,36 +5,36 @@ namespace Membership.Client.Tests;
 
 public sealed class ResourceTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(20);
 
     [Fact]
-    public async Task Resources_are_told_with_their_nodes_and_explained()
+    public async Task Client_lists_resources_with_their_nodes_and_explains_a_placement()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
 
-        var table = await client.Resources.ListAsync().WaitAsync(Patience);
-        var why = await client.Resources.ExplainAsync("web").WaitAsync(Patience);
+        var table = await client.Resources.ListAsync().WaitAsync(TestTimeout);
+        var explanation = await client.Resources.ExplainAsync("web").WaitAsync(TestTimeout);
 
         Assert.Equal(("web", ResourceState.Running, 1U), (table.Resources[0].Name, table.Resources[0].State, table.Resources[0].Owner));
         Assert.Equal(["n1", "n2"], table.Nodes.Select(node => node.Name));
-        Assert.Equal("web runs on n1, the first node it prefers", why.Decision);
+        Assert.Equal("web runs on n1, the first node it prefers", explanation.Decision);
     }
 
     [Fact]
-    public async Task Each_change_asks_for_what_it_is_called()
+    public async Task Each_resource_method_sends_the_matching_request()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
         var resources = client.Resources;
 
-        await resources.StartAsync("web").WaitAsync(Patience);
-        await resources.StopAsync("web").WaitAsync(Patience);
-        await resources.HoldAsync("web").WaitAsync(Patience);
-        await resources.ReleaseAsync("web").WaitAsync(Patience);
-        await resources.ClearAsync("web", 2).WaitAsync(Patience);
-        var standby = await resources.SetStandbyAsync(2, true).WaitAsync(Patience);
-        var down = await resources.ConfirmDownAsync(1).WaitAsync(Patience);
+        await resources.StartAsync("web").WaitAsync(TestTimeout);
+        await resources.StopAsync("web").WaitAsync(TestTimeout);
+        await resources.HoldAsync("web").WaitAsync(TestTimeout);
+        await resources.ReleaseAsync("web").WaitAsync(TestTimeout);
+        await resources.ClearAsync("web", 2).WaitAsync(TestTimeout);
+        var standby = await resources.SetStandbyAsync(2, true).WaitAsync(TestTimeout);
+        var down = await resources.ConfirmDownAsync(1).WaitAsync(TestTimeout);
 
         Assert.Equal(
             [
@@ -51,62 +51,62 @@ public sealed class ResourceTests
     }
 
     [Fact]
-    public async Task Who_waits_for_a_move_gets_the_resource_when_it_has_arrived_also_through_a_lost_connection()
+    public async Task Wait_for_a_move_survives_a_lost_connection_and_ends_when_the_resource_runs_on_the_target()
     {
         var connected = new TaskCompletionSource();
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client(options => options with { ConnectionChanged = _ => connected.TrySetResult() });
+        await using var client = daemon.CreateClient(options => options with { ConnectionChanged = _ => connected.TrySetResult() });
 
-        var change = await client.Resources.MoveAsync("web", 2).WaitAsync(Patience);
+        var change = await client.Resources.MoveAsync("web", 2).WaitAsync(TestTimeout);
         var arrival = client.Resources.WaitAsync(change);
-        await connected.Task.WaitAsync(Patience);
-        await daemon.GoAsync();
-        daemon.Resources.Step((_, web) => (web.State, web.Owner) = (ResourceState.Starting, 2));
+        await connected.Task.WaitAsync(TestTimeout);
+        await daemon.StopAsync();
+        daemon.Resources.UpdateTable((_, web) => (web.State, web.Owner) = (ResourceState.Starting, 2));
         await daemon.ListenAsync();
-        daemon.Resources.Step((_, web) => web.State = ResourceState.Running);
+        daemon.Resources.UpdateTable((_, web) => web.State = ResourceState.Running);
 
-        var web = await arrival.WaitAsync(Patience);
+        var web = await arrival.WaitAsync(TestTimeout);
         Assert.Equal((ResourceState.Running, 2U), (web.State, web.Owner));
     }
 
     [Fact]
-    public async Task A_wait_ends_when_only_an_operator_can_help()
+    public async Task Wait_ends_when_the_resource_is_blocked_and_needs_an_operator()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
 
-        var change = await client.Resources.MoveAsync("web", 2).WaitAsync(Patience);
-        daemon.Resources.Step((_, web) => (web.State, web.NeedsOperator, web.Reason) = (ResourceState.Blocked, true, "n1 is lost and may still run it"));
+        var change = await client.Resources.MoveAsync("web", 2).WaitAsync(TestTimeout);
+        daemon.Resources.UpdateTable((_, web) => (web.State, web.NeedsOperator, web.Reason) = (ResourceState.Blocked, true, "n1 is lost and may still run it"));
 
-        Assert.Equal(ResourceState.Blocked, (await client.Resources.WaitAsync(change).WaitAsync(Patience)).State);
+        Assert.Equal(ResourceState.Blocked, (await client.Resources.WaitAsync(change).WaitAsync(TestTimeout)).State);
     }
 
     [Fact]
-    public async Task Watch_begins_with_the_current_table_and_again_after_a_lost_connection()
+    public async Task Resource_watch_sends_the_current_table_at_the_start_and_after_a_reconnect()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
         await using var tables = client.Resources.WatchAsync().GetAsyncEnumerator();
         Assert.Equal(7UL, (await NextAsync(tables)).Place);
 
-        daemon.Resources.Step((_, web) => web.State = ResourceState.Stopping);
+        daemon.Resources.UpdateTable((_, web) => web.State = ResourceState.Stopping);
         Assert.Equal(ResourceState.Stopping, (await NextAsync(tables)).Resources[0].State);
 
-        await daemon.RestartAsync();
+        await daemon.DropConnectionsAsync();
         Assert.Equal(8UL, (await NextAsync(tables)).Place);
-        Assert.Equal(2, daemon.Resources.Watches);
+        Assert.Equal(2, daemon.Resources.WatchCount);
     }
 
     [Fact]
-    public async Task An_unknown_resource_and_a_daemon_without_resources_have_their_reasons()
+    public async Task Unknown_resource_is_NotFound_and_a_daemon_without_the_resource_service_is_Unsupported()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
-        var unknown = await Assert.ThrowsAsync<MembershipException>(() => client.Resources.StopAsync("mail").WaitAsync(Patience));
+        await using var client = daemon.CreateClient();
+        var unknown = await Assert.ThrowsAsync<MembershipException>(() => client.Resources.StopAsync("mail").WaitAsync(TestTimeout));
 
         daemon.WithResources = false;
-        await daemon.RestartAsync();
-        var older = await Assert.ThrowsAsync<MembershipException>(() => client.Resources.ListAsync().WaitAsync(Patience));
+        await daemon.DropConnectionsAsync();
+        var older = await Assert.ThrowsAsync<MembershipException>(() => client.Resources.ListAsync().WaitAsync(TestTimeout));
 
         Assert.Equal((MembershipReason.NotFound, "Stopping mail: resource mail not found"), (unknown.Reason, unknown.Message));
         Assert.Equal(MembershipReason.Unsupported, older.Reason);
@@ -120,7 +120,7 @@ public sealed class ResourceTests
     [InlineData(ResourceState.Starting, 2, 2, false)]
     [InlineData(ResourceState.Blocked, 0, 2, false)]   // The block may clear without an operator.
     [InlineData(ResourceState.Failed, 0, 0, true)]
-    public void A_resource_has_settled_when_nothing_more_happens_by_itself(ResourceState state, uint owner, uint wanted, bool settled)
+    public void Resource_is_settled_when_no_automatic_transition_is_pending(ResourceState state, uint owner, uint wanted, bool settled)
     {
         var resource = new ResourceStatus { State = state, Owner = owner, Wanted = wanted };
 
@@ -133,12 +133,12 @@ public sealed class ResourceTests
     [InlineData(3, 6, false)]
     [InlineData(4, 1, true)]
     [InlineData(2, 9, false)]
-    public void A_higher_era_is_later_whatever_the_place(ulong era, ulong place, bool since) =>
-        Assert.Equal(since, ResourceProgress.IncludesChange(new ResourceTable { Era = era, Place = place }, 3, 7));
+    public void Table_with_a_higher_era_is_newer_regardless_of_its_log_position(ulong era, ulong position, bool includesChange) =>
+        Assert.Equal(includesChange, ResourceProgress.IncludesChange(new ResourceTable { Era = era, Place = position }, 3, 7));
 
     private static async Task<ResourceTable> NextAsync(IAsyncEnumerator<ResourceTable> tables)
     {
-        Assert.True(await tables.MoveNextAsync().AsTask().WaitAsync(Patience));
+        Assert.True(await tables.MoveNextAsync().AsTask().WaitAsync(TestTimeout));
         return tables.Current;
     }
 }

@@ -8,14 +8,14 @@ namespace Membership.Client.Tests;
 
 public sealed class ServeTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(20);
 
     [Fact]
-    public async Task A_class_is_made_for_each_start_cancelled_at_each_stop_and_given_back_when_the_host_stops()
+    public async Task Consumer_is_created_for_each_start_cancelled_on_stop_and_withdrawn_when_the_host_stops()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        var work = new Work();
-        using var host = HostOf(daemon, work);
+        var work = new WorkerLog();
+        using var host = CreateHost(daemon, work);
         await host.StartAsync();
         var call = await NextCallAsync(daemon);
 
@@ -30,62 +30,62 @@ public sealed class ServeTests
         await host.StopAsync();
 
         Assert.Equal(new ServeEnded { Hold = 8, Withdraws = true }, (await call.NextAsync()).Ended);
-        await call.EndAsync();
-        Assert.Equal((2, 2), (work.Made, work.Disposed));
+        await call.WaitForCompletionAsync();
+        Assert.Equal((2, 2), (work.Started, work.Disposed));
     }
 
     [Fact]
-    public async Task A_class_that_gets_no_more_time_is_cancelled_by_the_clock_of_its_program()
+    public async Task Consumer_is_cancelled_when_its_lease_expires_on_the_client_clock()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
         var cancelled = new TaskCompletionSource();
         using var stop = new CancellationTokenSource();
-        var serving = client.Resources.ServeAsync("report", (_, token) => UntilAsync(cancelled, token), stop.Token);
+        var serving = client.Resources.ServeAsync("report", (_, token) => RunUntilCancelledAsync(cancelled, token), stop.Token);
         var call = await NextCallAsync(daemon);
 
-        call.Time = TimeSpan.FromMilliseconds(200);
+        call.LeaseDuration = TimeSpan.FromMilliseconds(200);
         await call.StartAsync(7);
         Assert.Equal(7UL, (await call.NextAsync()).Started.Hold);
-        call.Time = null;
-        await cancelled.Task.WaitAsync(Patience);
+        call.LeaseDuration = null;
+        await cancelled.Task.WaitAsync(TestTimeout);
 
         Assert.Equal(new ServeEnded { Hold = 7, OutOfTime = true }, (await call.NextAsync()).Ended);
         await stop.CancelAsync();
-        await serving.WaitAsync(Patience);
+        await serving.WaitAsync(TestTimeout);
     }
 
     [Fact]
-    public async Task Without_time_nothing_begins()
+    public async Task Consumer_does_not_start_without_a_lease()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
         using var stop = new CancellationTokenSource();
         var serving = client.Resources.ServeAsync("report", (_, _) => throw new InvalidOperationException("the consumer must not start"), stop.Token);
         var call = await NextCallAsync(daemon);
 
-        call.Time = TimeSpan.Zero;
+        call.LeaseDuration = TimeSpan.Zero;
         await call.StartAsync(7);
 
         Assert.Equal(new ServeEnded { Hold = 7, OutOfTime = true }, (await call.NextAsync()).Ended);
         await stop.CancelAsync();
-        await serving.WaitAsync(Patience);
+        await serving.WaitAsync(TestTimeout);
     }
 
     [Fact]
-    public async Task A_class_goes_on_while_its_daemon_is_away_and_the_next_offer_says_so()
+    public async Task Consumer_keeps_running_across_a_reconnect_and_the_new_offer_reports_its_hold()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
         var cancelled = new TaskCompletionSource();
         using var stop = new CancellationTokenSource();
-        var serving = client.Resources.ServeAsync("report", (_, token) => UntilAsync(cancelled, token), stop.Token);
+        var serving = client.Resources.ServeAsync("report", (_, token) => RunUntilCancelledAsync(cancelled, token), stop.Token);
         var call = await NextCallAsync(daemon);
         Assert.Equal(0UL, call.Offer.Hold);
         await call.StartAsync(7);
         Assert.Equal(7UL, (await call.NextAsync()).Started.Hold);
 
-        await daemon.RestartAsync();
+        await daemon.DropConnectionsAsync();
         var next = await NextCallAsync(daemon);
 
         Assert.Equal(7UL, next.Offer.Hold);
@@ -93,45 +93,45 @@ public sealed class ServeTests
         await next.StopAsync(7);
         Assert.Equal(new ServeEnded { Hold = 7 }, (await next.NextAsync()).Ended);
         await stop.CancelAsync();
-        await serving.WaitAsync(Patience);
+        await serving.WaitAsync(TestTimeout);
     }
 
     [Fact]
-    public async Task An_answer_that_comes_behind_the_word_to_stop_gives_no_more_time()
+    public async Task Lease_renewal_that_arrives_after_a_stop_does_not_keep_the_consumer_running()
     {
         var minute = new ServeTime { Hold = 7, Sent = (ulong)TimeProvider.System.GetTimestamp(), RunMs = 60_000, EndMs = 60_000 };
         var begins = new TaskCompletionSource();
         using var run = new ConsumerRun(new FailoverHold("report", 7), (_, token) => Task.WhenAll(Task.Delay(Timeout.Infinite, token), Task.Run(begins.SetResult, token)), Task.CompletedTask, static () => { }, TimeProvider.System);
 
         run.RenewLease(minute);
-        await begins.Task.WaitAsync(Patience);
+        await begins.Task.WaitAsync(TestTimeout);
         run.Stop();
         run.RenewLease(minute);
 
-        await run.Completion.WaitAsync(Patience);
+        await run.Completion.WaitAsync(TestTimeout);
     }
 
     [Fact]
-    public async Task A_start_behind_one_that_hangs_asks_for_no_time_so_that_another_program_gets_it()
+    public async Task Consumer_is_not_ready_to_start_until_the_previous_run_has_ended()
     {
-        var earlier = new TaskCompletionSource();
-        var free = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var run = new ConsumerRun(new FailoverHold("report", 8), (_, _) => Task.CompletedTask, earlier.Task, () => free.TrySetResult(), TimeProvider.System);
+        var previousRun = new TaskCompletionSource();
+        var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var run = new ConsumerRun(new FailoverHold("report", 8), (_, _) => Task.CompletedTask, previousRun.Task, () => ready.TrySetResult(), TimeProvider.System);
         Assert.False(run.IsReadyToStart);
 
-        earlier.SetResult();
-        await free.Task.WaitAsync(Patience);
+        previousRun.SetResult();
+        await ready.Task.WaitAsync(TestTimeout);
 
         Assert.True(run.IsReadyToStart);
         run.Stop();
-        await run.Completion.WaitAsync(Patience);
+        await run.Completion.WaitAsync(TestTimeout);
     }
 
     [Fact]
-    public async Task Whoever_returns_or_throws_by_himself_has_failed_with_that_reason()
+    public async Task Consumer_that_throws_or_returns_without_a_stop_is_reported_as_failed_with_the_reason()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
         using var stop = new CancellationTokenSource();
         var serving = client.Resources.ServeAsync("report", (hold, _) => hold.Number == 7 ? throw new InvalidOperationException("the database is unavailable") : Task.CompletedTask, stop.Token);
         var call = await NextCallAsync(daemon);
@@ -144,32 +144,32 @@ public sealed class ServeTests
         Assert.Equal(new ServeEnded { Hold = 8, Failed = true, Reason = "it returned without being asked to stop" }, (await call.NextAsync()).Ended);
 
         await stop.CancelAsync();
-        await serving.WaitAsync(Patience);
+        await serving.WaitAsync(TestTimeout);
     }
 
     [Fact]
-    public async Task A_resource_that_the_configuration_does_not_have_is_an_error_of_the_call_and_no_end_of_the_host()
+    public async Task Serving_an_unknown_resource_fails_the_call_but_not_the_host()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
 
-        var unknown = await Assert.ThrowsAsync<MembershipException>(() => client.Resources.ServeAsync("mail", (_, _) => Task.CompletedTask).WaitAsync(Patience));
+        var unknown = await Assert.ThrowsAsync<MembershipException>(() => client.Resources.ServeAsync("mail", (_, _) => Task.CompletedTask).WaitAsync(TestTimeout));
 
         Assert.Equal((MembershipReason.NotFound, "Serving mail: resource mail not found"), (unknown.Reason, unknown.Message));
-        using var host = HostOf(daemon, new Work(), "mail");
+        using var host = CreateHost(daemon, new WorkerLog(), "mail");
         await host.StartAsync();
-        await host.StopAsync().WaitAsync(Patience);
+        await host.StopAsync().WaitAsync(TestTimeout);
     }
 
-    private static async Task<ServeCall> NextCallAsync(FakeDaemon daemon) => await daemon.Resources.Programs.Reader.ReadAsync().AsTask().WaitAsync(Patience);
+    private static async Task<ServeCall> NextCallAsync(FakeDaemon daemon) => await daemon.Resources.Calls.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
 
-    private static async Task UntilAsync(TaskCompletionSource cancelled, CancellationToken cancellationToken)
+    private static async Task RunUntilCancelledAsync(TaskCompletionSource cancelled, CancellationToken cancellationToken)
     {
         await Task.Delay(Timeout.Infinite, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancelled.SetResult();
     }
 
-    private static IHost HostOf(FakeDaemon daemon, Work work, string name = "report")
+    private static IHost CreateHost(FakeDaemon daemon, WorkerLog work, string name = "report")
     {
         var builder = Host.CreateApplicationBuilder();
         builder.Services.AddMembership(options => options.Endpoint = daemon.SocketPath);
@@ -178,39 +178,39 @@ public sealed class ServeTests
     }
 
     /// <summary>Records the holds that workers received, and counts the workers that started and that were disposed.</summary>
-    private sealed class Work
+    private sealed class WorkerLog
     {
         private readonly Channel<FailoverHold> _holds = Channel.CreateUnbounded<FailoverHold>();
-        private int _made;
+        private int _started;
         private int _disposed;
 
-        public int Made => _made;
+        public int Started => _started;
 
         public int Disposed => _disposed;
 
-        public void Begin(FailoverHold hold)
+        public void OnStarted(FailoverHold hold)
         {
-            Interlocked.Increment(ref _made);
+            Interlocked.Increment(ref _started);
             _holds.Writer.TryWrite(hold);
         }
 
-        public void End() => Interlocked.Increment(ref _disposed);
+        public void OnDisposed() => Interlocked.Increment(ref _disposed);
 
-        public async Task<FailoverHold> NextAsync() => await _holds.Reader.ReadAsync().AsTask().WaitAsync(Patience);
+        public async Task<FailoverHold> NextAsync() => await _holds.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
     }
 
     /// <summary>A consumer that runs only once. Starting the same instance again throws.</summary>
-    private sealed class Worker(Work work) : IFailoverConsumer, IDisposable
+    private sealed class Worker(WorkerLog work) : IFailoverConsumer, IDisposable
     {
         private bool _hasWorked;
 
-        public void Dispose() => work.End();
+        public void Dispose() => work.OnDisposed();
 
         public Task RunAsync(FailoverHold hold, CancellationToken cancellationToken)
         {
             ObjectDisposedException.ThrowIf(_hasWorked, this);
             _hasWorked = true;
-            work.Begin(hold);
+            work.OnStarted(hold);
             return Task.Delay(Timeout.Infinite, cancellationToken);
         }
     }

@@ -9,7 +9,7 @@ namespace Membership.Client.Tests;
 public sealed class TelemetryTests
 {
     [Fact]
-    public async Task Messages_calls_and_sessions_are_measured_under_their_names()
+    public async Task Messages_calls_and_sessions_are_recorded_under_the_expected_metric_names()
     {
         var seen = new ConcurrentDictionary<string, double>();
         using var listener = new MeterListener
@@ -24,10 +24,10 @@ public sealed class TelemetryTests
         listener.Start();
 
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.Client();
+        await using var client = daemon.CreateClient();
         await using var group = await client.JoinAsync("measured");
         await group.SendAsync(Encoding.UTF8.GetBytes("a"));
-        await GroupReading.ReadAsync(group, 2, TimeSpan.FromSeconds(20));
+        await GroupUpdateReader.ReadAsync(group, 2, TimeSpan.FromSeconds(20));
         await client.GetStatusAsync();
 
         string[] expected =
@@ -39,7 +39,7 @@ public sealed class TelemetryTests
     }
 
     [Fact]
-    public async Task Calls_and_joins_are_spans_with_their_outcome()
+    public async Task Each_join_produces_a_tracing_span_with_its_outcome()
     {
         var spans = new ConcurrentQueue<Activity>();
         using var listener = new ActivityListener
@@ -50,8 +50,8 @@ public sealed class TelemetryTests
         };
         ActivitySource.AddActivityListener(listener);
         await using var daemon = await FakeDaemon.StartAsync();
-        daemon.Groups.Closed = "traced-closed";
-        await using var client = daemon.Client();
+        daemon.Groups.ClosedGroup = "traced-closed";
+        await using var client = daemon.CreateClient();
 
         await using var group = await client.JoinAsync("traced");
         await Assert.ThrowsAsync<MembershipException>(() => client.JoinAsync("traced-closed"));

@@ -8,7 +8,7 @@ namespace Membership.Client.Tests;
 public enum Transport
 {
     /// <summary>The local fast-path socket.</summary>
-    Lane,
+    FastPath,
 
     /// <summary>gRPC over mutual TLS.</summary>
     Tls,
@@ -29,8 +29,8 @@ public sealed class TransportCluster : IAsyncLifetime, IAsyncDisposable
     internal TransportCluster(int nodes, string moreConfiguration = "")
     {
         Daemons = new LoopbackCluster(nodes, Api + moreConfiguration, timing: "wan");
-        Daemons.MakeCertificates();
-        _certificate = Daemons.MakeClient("program");
+        Daemons.CreateCertificates();
+        _certificate = Daemons.IssueClientCertificate("program");
     }
 
     internal LoopbackCluster Daemons { get; }
@@ -43,7 +43,7 @@ public sealed class TransportCluster : IAsyncLifetime, IAsyncDisposable
 
     internal MembershipClientOptions Options(Transport transport, int node) => new()
     {
-        Endpoint = transport is Transport.Lane ? Daemons.Socket(node) : Daemons.Remote(node).GetLeftPart(UriPartial.Authority),
+        Endpoint = transport is Transport.FastPath ? Daemons.Socket(node) : Daemons.Remote(node).GetLeftPart(UriPartial.Authority),
         Tls = _certificate,
         CallTimeout = TimeSpan.FromSeconds(30),
     };

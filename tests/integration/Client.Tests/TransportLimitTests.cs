@@ -7,32 +7,32 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
 {
     private const int Tasks = 300;
     private const int MessageBytesMax = 16 << 20;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
 
-    public static TheoryData<Transport> Transports => [Transport.Lane, Transport.Tls];
+    public static TheoryData<Transport> Transports => [Transport.FastPath, Transport.Tls];
 
     public void Dispose() => cluster.Daemons.Errors.ThrowIfAny();
 
     [Theory]
     [MemberData(nameof(Transports))]
-    public async Task The_most_and_longest_names_pass_to_another_client_with_their_largest_values(Transport transport)
+    public async Task Largest_lock_set_with_the_longest_names_and_values_is_handed_over_to_another_client(Transport transport)
     {
         await using var first = cluster.Client(transport, 1);
         await using var second = cluster.Client(transport, 2);
-        var names = Names($"together {transport}", LockClient.TogetherMax, LockClient.NameBytesMax);
+        var names = CreateNames($"together {transport}", LockClient.TogetherMax, LockClient.NameBytesMax);
         var value = Enumerable.Repeat((byte)7, HeldLock.ValueBytesMax).ToArray();
-        var held = await first.Locks.AcquireAsync(names).WaitAsync(Patience);
+        var held = await first.Locks.AcquireAsync(names).WaitAsync(TestTimeout);
         foreach (var one in held) one.Write(value);
         var waiting = second.Locks.AcquireAsync([.. names.Reverse()]);
         await Namespaces.Eventually.HoldsAsync(
-            "the second client wait", Patience, async () => (await first.Locks.ListAsync(names[0])).Locks is [{ Waiting.Count: 1 }]);
+            "the second client wait", TestTimeout, async () => (await first.Locks.ListAsync(names[0])).Locks is [{ Waiting.Count: 1 }]);
 
         await held.DisposeAsync();
-        await using var next = await waiting.WaitAsync(Patience);
+        await using var next = await waiting.WaitAsync(TestTimeout);
 
         Assert.Equal(names.Reverse(), next.Select(one => one.Name));
         Assert.All(next, one => Assert.True(one.IsHeld && one.Value.Span.SequenceEqual(value)));
-        Assert.Null(await first.Locks.TryAcquireAsync(names).WaitAsync(Patience));
+        Assert.Null(await first.Locks.TryAcquireAsync(names).WaitAsync(TestTimeout));
         Assert.Superset(names.ToHashSet(), (await first.Locks.ListAsync()).Locks.Select(status => status.Name).ToHashSet());
     }
 
@@ -43,7 +43,7 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
         const int Rounds = 3;
         await using var first = cluster.Client(transport, 1);
         await using var second = cluster.Client(transport, 2);
-        var names = Names($"contended {transport}", 30);
+        var names = CreateNames($"contended {transport}", 30);
         var (inside, tokens, entries) = (new int[names.Length], new ulong[names.Length], 0);
 
         await Task.WhenAll(Enumerable.Range(0, Tasks).Select(task => Task.Run(async () =>
@@ -58,7 +58,7 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
                 Interlocked.Increment(ref entries);
                 Interlocked.Decrement(ref inside[index]);
             }
-        }))).WaitAsync(Patience);
+        }))).WaitAsync(TestTimeout);
 
         Assert.Equal(Tasks * Rounds, entries);
     }
@@ -69,12 +69,12 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
     {
         await using var client = cluster.Client(transport, 1);
         var name = $"read {transport}";
-        var writer = await client.Locks.AcquireAsync(name).WaitAsync(Patience);
+        var writer = await client.Locks.AcquireAsync(name).WaitAsync(TestTimeout);
         var readers = Enumerable.Range(0, Tasks).Select(_ => client.Locks.AcquireReaderAsync(name)).ToList();
 
         await writer.DisposeAsync();
 
-        Assert.All(await Task.WhenAll(readers).WaitAsync(Patience), reader => Assert.True(reader.IsHeld));
+        Assert.All(await Task.WhenAll(readers).WaitAsync(TestTimeout), reader => Assert.True(reader.IsHeld));
     }
 
     [Trait("Depth", "system")]
@@ -85,10 +85,10 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
         await using var own = new TransportCluster(nodes: 1);
         await own.InitializeAsync();
         await using var client = own.Client(transport, 1);
-        var canary = await client.Locks.AcquireAsync("canary").WaitAsync(Patience);
+        var canary = await client.Locks.AcquireAsync("canary").WaitAsync(TestTimeout);
 
-        var calls = Enumerable.Range(0, 100).Select(call => client.Locks.AcquireAsync(Names($"{call}", LockClient.TogetherMax)));
-        var held = await Task.WhenAll(calls).WaitAsync(Patience);
+        var calls = Enumerable.Range(0, 100).Select(call => client.Locks.AcquireAsync(CreateNames($"{call}", LockClient.TogetherMax)));
+        var held = await Task.WhenAll(calls).WaitAsync(TestTimeout);
 
         Assert.Equal(100_000, held.Sum(locks => locks.Count(one => one.IsHeld)));
         Assert.True(canary.IsHeld);
@@ -96,15 +96,15 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
 
     [Theory]
     [MemberData(nameof(Transports))]
-    public async Task Names_beyond_the_rings_message_limit_are_refused_and_cost_no_other_lock(Transport transport)
+    public async Task Lock_request_above_the_ring_message_limit_is_rejected_without_losing_other_locks(Transport transport)
     {
         await using var small = new TransportCluster(nodes: 1, "ring: { message_max: 64KiB }\n");
         await small.InitializeAsync();
         await using var client = small.Client(transport, 1);
-        var fitting = await client.Locks.AcquireAsync(Names("fits", LockClient.TogetherMax)).WaitAsync(Patience);
+        var fitting = await client.Locks.AcquireAsync(CreateNames("fits", LockClient.TogetherMax)).WaitAsync(TestTimeout);
 
         var refused = await Assert.ThrowsAsync<MembershipException>(
-            () => client.Locks.AcquireAsync(Names("long", LockClient.TogetherMax, LockClient.NameBytesMax)).WaitAsync(Patience));
+            () => client.Locks.AcquireAsync(CreateNames("long", LockClient.TogetherMax, LockClient.NameBytesMax)).WaitAsync(TestTimeout));
 
         Assert.Equal(MembershipReason.LimitReached, refused.Reason);
         Assert.True(fitting[0].IsHeld);
@@ -117,21 +117,21 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
         await using var small = new TransportCluster(nodes: 3, "ring: { message_max: 8KiB }\n");
         await small.InitializeAsync();
         small.Daemons.Kill(3);
-        await small.Daemons.FormAsync();
-        await using var holder = small.Client(Transport.Lane, 1);
-        var names = Names("table", Tasks, LockClient.NameBytesMax);
-        await Task.WhenAll(names.Select(name => holder.Locks.AcquireAsync(name))).WaitAsync(Patience);
+        await small.Daemons.WaitForQuorateViewAsync();
+        await using var holder = small.Client(Transport.FastPath, 1);
+        var names = CreateNames("table", Tasks, LockClient.NameBytesMax);
+        await Task.WhenAll(names.Select(name => holder.Locks.AcquireAsync(name))).WaitAsync(TestTimeout);
 
         small.Daemons.Start(3);
-        await small.Daemons.FormAsync();
-        await using var newcomer = small.Client(Transport.Lane, 3);
+        await small.Daemons.WaitForQuorateViewAsync();
+        await using var newcomer = small.Client(Transport.FastPath, 3);
 
         Assert.Null(await newcomer.Locks.TryAcquireAsync(names[0]));
     }
 
     [Theory]
     [MemberData(nameof(Transports))]
-    public async Task The_largest_group_message_arrives_between_small_ones_and_a_larger_one_is_refused(Transport transport)
+    public async Task Largest_group_message_is_delivered_between_small_ones_and_a_larger_one_is_rejected(Transport transport)
     {
         await using var sender = cluster.Client(transport, 1);
         await using var receiver = cluster.Client(transport, 2);
@@ -141,10 +141,10 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
         new Random(1).NextBytes(sent[1]);
         var received = reading.ReadAllAsync().OfType<GroupUpdate.Message>().Take(sent.Length).ToListAsync().AsTask();
 
-        await Task.WhenAll(sent.Select(payload => sending.SendAsync(payload))).WaitAsync(Patience);
+        await Task.WhenAll(sent.Select(payload => sending.SendAsync(payload))).WaitAsync(TestTimeout);
         var refused = await Assert.ThrowsAsync<GroupSendException>(() => sending.SendAsync(new byte[MessageBytesMax + 1]));
 
-        Assert.All((await received.WaitAsync(Patience)).Zip(sent), pair => Assert.True(pair.First.Payload.Span.SequenceEqual(pair.Second)));
+        Assert.All((await received.WaitAsync(TestTimeout)).Zip(sent), pair => Assert.True(pair.First.Payload.Span.SequenceEqual(pair.Second)));
         Assert.Equal(MembershipReason.LimitReached, refused.Reason);
     }
 
@@ -155,20 +155,20 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
         const int Messages = 10;
         await using var client = cluster.Client(transport, 1);
 
-        var received = await Task.WhenAll(Names($"group {transport}", Tasks, 255).Select(name => Task.Run(async () =>
+        var received = await Task.WhenAll(CreateNames($"group {transport}", Tasks, 255).Select(name => Task.Run(async () =>
         {
             await using var group = await client.JoinAsync(name);
             var reading = group.ReadAllAsync().OfType<GroupUpdate.Message>().Take(Messages).ToListAsync().AsTask();
             await Task.WhenAll(Enumerable.Range(0, Messages).Select(number => group.SendAsync(new[] { (byte)number })));
             return (await reading).Select(message => (int)message.Payload.Span[0]);
-        }))).WaitAsync(Patience);
+        }))).WaitAsync(TestTimeout);
 
         Assert.All(received, numbers => Assert.Equal(Enumerable.Range(0, Messages), numbers));
     }
 
     [Theory]
     [MemberData(nameof(Transports))]
-    public async Task A_standby_that_holds_what_the_leader_wants_is_no_deadlock(Transport transport)
+    public async Task Election_standby_holding_a_lock_that_the_leader_wants_is_not_a_deadlock(Transport transport)
     {
         await using var leader = cluster.Client(transport, 1);
         await using var standby = cluster.Client(transport, 2);
@@ -180,11 +180,11 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
             leads.SetResult(held);
             return Task.Delay(Timeout.Infinite, token);
         }, stop.Token);
-        var leadership = await leads.Task.WaitAsync(Patience);
+        var leadership = await leads.Task.WaitAsync(TestTimeout);
         var waiting = standby.Locks.ElectAsync(election, (_, token) => Task.Delay(Timeout.Infinite, token), stop.Token);
-        var request = await standby.Locks.AcquireAsync(order).WaitAsync(Patience);
+        var request = await standby.Locks.AcquireAsync(order).WaitAsync(TestTimeout);
         var wanted = leadership.AcquireAlsoAsync(order);
-        await Namespaces.Eventually.HoldsAsync("both locks be in use and wanted", Patience, async () =>
+        await Namespaces.Eventually.HoldsAsync("both locks be in use and wanted", TestTimeout, async () =>
             (await leader.Locks.ListAsync()).Locks.Count(status => (status.Name == election || status.Name == order)
                 && status is { Waiting.Count: 1, Holders: [{ Keeps: false }] }) == 2);
 
@@ -194,11 +194,11 @@ public sealed class TransportLimitTests(TransportCluster cluster) : IClassFixtur
         Assert.EndsWith("is not waiting for any lock of this client.", await leader.Locks.WhyAsync(order), StringComparison.Ordinal);
 
         await request.DisposeAsync();
-        Assert.True((await wanted.WaitAsync(Patience)).IsHeld);
+        Assert.True((await wanted.WaitAsync(TestTimeout)).IsHeld);
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.WhenAll(leading, waiting));
     }
 
-    private static string[] Names(string prefix, int count, int length = 0) =>
+    private static string[] CreateNames(string prefix, int count, int length = 0) =>
         [.. Enumerable.Range(0, count).Select(number => $"{prefix}/{number}".PadRight(length, '.'))];
 }

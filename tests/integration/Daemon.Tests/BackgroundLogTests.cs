@@ -84,7 +84,7 @@ public sealed class BackgroundLogTests : IDisposable
     {
         private readonly ConcurrentDictionary<Exception, TaskCompletionSource> _errors = new();
 
-        public Task Logged(Exception exception) => Of(exception).Task;
+        public Task Logged(Exception exception) => GetCompletionSource(exception).Task;
 
         public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
 
@@ -93,9 +93,9 @@ public sealed class BackgroundLogTests : IDisposable
         public void Log<TState>(
             LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {
-            if (logLevel == LogLevel.Error && eventId.Id == 6920 && exception is not null) Of(exception).TrySetResult();
+            if (logLevel == LogLevel.Error && eventId.Id == 6920 && exception is not null) GetCompletionSource(exception).TrySetResult();
         }
 
-        private TaskCompletionSource Of(Exception exception) => _errors.GetOrAdd(exception, static _ => new TaskCompletionSource());
+        private TaskCompletionSource GetCompletionSource(Exception exception) => _errors.GetOrAdd(exception, static _ => new TaskCompletionSource());
     }
 }

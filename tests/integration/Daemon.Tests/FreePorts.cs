@@ -10,25 +10,25 @@ internal static class FreePorts
     private const int First = 20000;
     private const int Count = 12000;
 
-    private static int _drawn = Random.Shared.Next(Count);   // a random start makes collisions between test processes rare; each also probes the port
+    private static int _lastOffset = Random.Shared.Next(Count);   // a random start makes collisions between test processes rare; each also probes the port
 
     /// <summary>Returns an endpoint on the given address whose port is free for both UDP and TCP.</summary>
     public static IPEndPoint Next(IPAddress address)
     {
         for (var tried = 0; tried < Count; tried++)
         {
-            var free = new IPEndPoint(address, First + (int)((uint)Interlocked.Increment(ref _drawn) % Count));
-            if (CanBind(free, SocketType.Dgram, ProtocolType.Udp) && CanBind(free, SocketType.Stream, ProtocolType.Tcp)) return free;
+            var candidate = new IPEndPoint(address, First + (int)((uint)Interlocked.Increment(ref _lastOffset) % Count));
+            if (CanBind(candidate, SocketType.Dgram, ProtocolType.Udp) && CanBind(candidate, SocketType.Stream, ProtocolType.Tcp)) return candidate;
         }
         throw new InvalidOperationException($"{address} has no free port from {First} to {First + Count - 1}");
     }
 
-    private static bool CanBind(IPEndPoint place, SocketType type, ProtocolType protocol)
+    private static bool CanBind(IPEndPoint endpoint, SocketType type, ProtocolType protocol)
     {
-        using var probe = new Socket(place.AddressFamily, type, protocol);
+        using var probe = new Socket(endpoint.AddressFamily, type, protocol);
         try
         {
-            probe.Bind(place);
+            probe.Bind(endpoint);
             return true;
         }
         catch (SocketException inUse) when (inUse.SocketErrorCode == SocketError.AddressAlreadyInUse)

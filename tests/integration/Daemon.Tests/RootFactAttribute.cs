@@ -5,9 +5,9 @@ namespace Membership;
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class RootFactAttribute : FactAttribute
 {
-    /// <param name="why">The action that needs root, such as <c>mounts a file system</c>.</param>
-    public RootFactAttribute(string why)
+    /// <param name="privilegedAction">The action that needs root, such as <c>mounts a file system</c>.</param>
+    public RootFactAttribute(string privilegedAction)
     {
-        if (Environment.UserName != "root") Skip = $"{why}, which needs root";
+        if (Environment.UserName != "root") Skip = $"{privilegedAction}, which needs root";
     }
 }

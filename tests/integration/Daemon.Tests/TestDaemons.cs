@@ -47,8 +47,8 @@ internal sealed class TestDaemons : IAsyncDisposable
     /// <param name="time">The clock for the gRPC services, or null for the system clock.</param>
     /// <param name="quorum">The value of <c>quorum</c> in the configuration, or null to omit the key.</param>
     /// <param name="absent">The number of additional nodes that are configured but not started.</param>
-    /// <param name="memberships">The maximum number of local group memberships per node, or null for the daemon's default.</param>
-    public static async Task<TestDaemons> StartAsync(int count, TimeProvider? time = null, string? quorum = null, int absent = 0, int? memberships = null)
+    /// <param name="maxMemberships">The maximum number of local group memberships per node, or null for the daemon's default.</param>
+    public static async Task<TestDaemons> StartAsync(int count, TimeProvider? time = null, string? quorum = null, int absent = 0, int? maxMemberships = null)
     {
         var daemons = new TestDaemons([]);
         using var free = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -65,10 +65,10 @@ internal sealed class TestDaemons : IAsyncDisposable
             var result = ConfigurationReader.ReadFile(file, $"n{id}");
             var configuration = result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Errors));
             list.Add(await TestDaemon.StartAsync(configuration, configuration.Nodes[id - 1],
-                Path.Combine(daemons._directory.FullName, $"n{id}"), time ?? TimeProvider.System, daemons.Errors, memberships));
+                Path.Combine(daemons._directory.FullName, $"n{id}"), time ?? TimeProvider.System, daemons.Errors, maxMemberships));
         }
         daemons.All = [.. list];
-        foreach (var daemon in daemons.All) await daemon.UntilMembersAsync(count);
+        foreach (var daemon in daemons.All) await daemon.WaitForMembersAsync(count);
         return daemons;
     }
 
@@ -91,15 +91,15 @@ internal sealed class TestDaemons : IAsyncDisposable
 internal sealed class TestDaemon : IAsyncDisposable
 {
     private readonly CancellationTokenSource _leaving = new();
-    private readonly CancellationTokenSource _ends = new();
+    private readonly CancellationTokenSource _shutdown = new();
     private readonly ViewHistory _views = new();
     private readonly UnexpectedErrors _errors;
-    private TestDaemon(UnexpectedErrors errors) => (_errors, Verdicts) = (errors, new QuorumHistory(_views));
+    private TestDaemon(UnexpectedErrors errors) => (_errors, QuorumStates) = (errors, new QuorumHistory(_views));
     private readonly GroupLog _log = new();
     private StateDirectory _state = null!;   // these are set by StartAsync
-    private FastPathListener _lanes = null!;
+    private FastPathListener _fastPath = null!;
     private GrpcServer _server = null!;
-    private Task _stalls = Task.CompletedTask;
+    private Task _clientMonitor = Task.CompletedTask;
 
     public RingHost Host { get; private set; } = null!;   // set by StartAsync
 
@@ -108,7 +108,7 @@ internal sealed class TestDaemon : IAsyncDisposable
     /// <summary>Records the node's log messages.</summary>
     public Access.RecordingLog Log { get; } = new();
 
-    public QuorumHistory Verdicts { get; }
+    public QuorumHistory QuorumStates { get; }
 
     public PendingChanges Changes { get; } = new();
 
@@ -119,7 +119,7 @@ internal sealed class TestDaemon : IAsyncDisposable
     public string File { get; private set; } = "";
 
     /// <summary>Completes when the admin service receives a request to leave the cluster.</summary>
-    public TaskCompletionSource AskedToLeave { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    public TaskCompletionSource LeaveRequested { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public string Socket { get; private set; } = "";
 
@@ -131,42 +131,42 @@ internal sealed class TestDaemon : IAsyncDisposable
     public GrpcChannel Connect() => UnixChannel.Open(Socket, maxReceiveBytes: 64 * 1024 * 1024);
 
     public static async Task<TestDaemon> StartAsync(ClusterConfiguration configuration, NodeConfiguration self, string directory,
-        TimeProvider time, UnexpectedErrors errors, int? memberships = null)
+        TimeProvider time, UnexpectedErrors errors, int? maxMemberships = null)
     {
         Directory.CreateDirectory(directory);
         var daemon = new TestDaemon(errors) { Id = self.Id.Value, File = configuration.File, Socket = Path.Combine(directory, "api.sock") };
         daemon._state = StateDirectory.Open(Path.Combine(directory, "state"), acceptNewIdentity: false);
-        var boot = new IncarnationId(self.Id.Value, (ulong)Random.Shared.NextInt64());
+        var incarnation = new IncarnationId(self.Id.Value, (ulong)Random.Shared.NextInt64());
         var states = new NodeStateTracker(self.Id);
         var receipts = new ReceiptTable(configuration.Ring.MessageBytesMax);
-        var hub = new GroupEventRouter(self.Id, daemon._log);
-        var kept = new RingRecords(new DeliveryLog(), daemon._views, daemon.Verdicts, daemon.Changes, hub, receipts, states);
+        var router = new GroupEventRouter(self.Id, daemon._log);
+        var records = new RingRecords(new DeliveryLog(), daemon._views, daemon.QuorumStates, daemon.Changes, router, receipts, states);
         var locks = new LockEventRouter();
-        var observer = new RingObserver(self.Id, boot.Short, kept, _ => { }, locks: locks);
+        var observer = new RingObserver(self.Id, incarnation.Short, records, _ => { }, locks: locks);
         ClusterKey[] keys = [new(1, true, SHA256.HashData("k"u8))];
         var groups = ClusterConfiguration.GroupOptions(self.Id);
-        if (memberships is { } max) groups = groups with { LocalMembershipsMax = max };
+        if (maxMemberships is { } max) groups = groups with { LocalMembershipsMax = max };
         var start = new NodeStartOptions(
-            configuration.LinkOptions(self.Id, keys), configuration.TotemOptions(self.Id), configuration.QuorumOptions(self.Id), null, groups, boot,
+            configuration.LinkOptions(self.Id, keys), configuration.TotemOptions(self.Id), configuration.QuorumOptions(self.Id), null, groups, incarnation,
             daemon._state.RingSequence, daemon._state.RingSequence, self.Id.Value);
         var options = new RingHostOptions { Peers = [.. configuration.Nodes.Select(n => new RingPeer(n.Id, n.Links))], Self = self.Id };
         daemon.Host = RingHost.Start(options, start, new AesGcmSuite(), observer, daemon._state);
 
-        daemon._lanes = new FastPathListener(daemon.Socket + FastPathListener.Suffix, ApiSocket.GetSocketMode(allowsOtherUsers: false), daemon.Host.Clients!, 64 * 1024 * 1024);   // Clients is not null: this host uses real sockets
-        daemon.Groups = new GroupApi(new GroupServices(self.Id, boot.Short, daemon.Host, hub, daemon._log, receipts, configuration.Ring.MessageBytesMax, time, new SlowClientLog(daemon.Log, time)) { FastPath = daemon._lanes }, daemon._leaving.Token);
+        daemon._fastPath = new FastPathListener(daemon.Socket + FastPathListener.Suffix, ApiSocket.GetSocketMode(allowsOtherUsers: false), daemon.Host.Clients!, 64 * 1024 * 1024);   // Clients is not null: this host uses real sockets
+        daemon.Groups = new GroupApi(new GroupServices(self.Id, incarnation.Short, daemon.Host, router, daemon._log, receipts, configuration.Ring.MessageBytesMax, time, new SlowClientLog(daemon.Log, time)) { FastPath = daemon._fastPath }, daemon._leaving.Token);
         var current = new CurrentConfiguration(configuration);
         var protoQuorum = new ProtoQuorum(current, new ProtoViews(current));
         daemon.Reload = new ConfigurationReload(daemon.Host, configuration, self.Name, keys, current);
         var admin = new AdminApi(
-            daemon.Host, current, kept, protoQuorum, daemon.Reload, () => daemon.AskedToLeave.TrySetResult(), (_, _) => new Proto.WhoAmIResponse { Identity = "test" }, time);
-        daemon._stalls = daemon.Groups.MonitorClientsAsync(daemon._ends.Token);
+            daemon.Host, current, records, protoQuorum, daemon.Reload, () => daemon.LeaveRequested.TrySetResult(), (_, _) => new Proto.WhoAmIResponse { Identity = "test" }, time);
+        daemon._clientMonitor = daemon.Groups.MonitorClientsAsync(daemon._shutdown.Token);
         daemon._server = await GrpcServer.StartAsync(
-            new GrpcServerSettings { SocketPath = daemon.Socket, LoggerFactory = DefectLog.Create(errors), Options = new GrpcServerOptions { MaxReceiveBytes = 64 * 1024 * 1024 } },
+            new GrpcServerSettings { SocketPath = daemon.Socket, LoggerFactory = UnexpectedErrorLogger.Create(errors), Options = new GrpcServerOptions { MaxReceiveBytes = 64 * 1024 * 1024 } },
             map =>
             {
                 map.MapGrpcService(daemon.Groups);
-                map.MapGrpcService(new QuorumApi(daemon.Host, daemon.Verdicts, protoQuorum, boot.Short));
-                map.MapGrpcService(new LockApi(daemon.Host, locks, new SessionNames(() => keys), time, daemon._lanes));
+                map.MapGrpcService(new QuorumApi(daemon.Host, daemon.QuorumStates, protoQuorum, incarnation.Short));
+                map.MapGrpcService(new LockApi(daemon.Host, locks, new SessionNames(() => keys), time, daemon._fastPath));
                 map.MapGrpcService(admin);
             },
             CancellationToken.None);
@@ -174,7 +174,7 @@ internal sealed class TestDaemon : IAsyncDisposable
     }
 
     /// <summary>Derives a base64 secret for a key file from a seed string.</summary>
-    public static string Secret(string of) => Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(of)));
+    public static string Secret(string seed) => Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(seed)));
 
     /// <summary>Writes a key file with mode 0600, so that the daemon accepts it.</summary>
     public static async Task WriteKeysAsync(string path, params string[] lines)
@@ -184,7 +184,7 @@ internal sealed class TestDaemon : IAsyncDisposable
     }
 
     /// <summary>Waits for a regular view with the given number of members.</summary>
-    public Task UntilMembersAsync(int count) => _views.UntilAsync(() => _views.LastRegular?.View.Members.Count == count, TestDaemons.Limit);
+    public Task WaitForMembersAsync(int count) => _views.WaitUntilAsync(() => _views.LastRegular?.View.Members.Count == count, TestDaemons.Limit);
 
     /// <summary>Leaves the cluster as SIGTERM does.</summary>
     public async Task LeaveAsync()
@@ -197,14 +197,14 @@ internal sealed class TestDaemon : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _leaving.CancelAsync();
-        await _ends.CancelAsync();
-        await _stalls;
+        await _shutdown.CancelAsync();
+        await _clientMonitor;
         await _server.DisposeAsync();
-        await _lanes.DisposeAsync();
+        await _fastPath.DisposeAsync();
         await Host.DisposeAsync();
-        await DefectLog.InspectExitAsync(Host, _errors);
+        await UnexpectedErrorLogger.InspectExitAsync(Host, _errors);
         _state.Dispose();
         _leaving.Dispose();
-        _ends.Dispose();
+        _shutdown.Dispose();
     }
 }

@@ -18,7 +18,7 @@ public sealed class UnexpectedErrorsTests
     [InlineData(true, "2026-01-01T00:00:00.000Z warn: Kestrel[13] failed System.IO.IOException: x    at Membership.Daemon.Page.Serve()")]
     [InlineData(false, "2026-01-01T00:00:00.000Z dbug: Kestrel[19] reset System.IO.IOException: x    at System.Net.Sockets.Socket.Read()")]
     [InlineData(false, "2026-01-01T00:00:00.000Z fail: Membership.Daemon[6010] the disk is full; listening at 127.0.0.1:6900")]
-    public void Reports_are_recognized_in_every_log_format(bool isReport, string line) =>
+    public void Unexpected_exceptions_are_recognized_in_every_log_format(bool isReport, string line) =>
         Assert.Equal(isReport, UnexpectedErrors.IsReportedIn(line));
 
     [Fact]
@@ -33,7 +33,7 @@ public sealed class UnexpectedErrorsTests
     }
 
     [Fact]
-    public async Task A_declared_exception_passes_but_must_occur()
+    public async Task An_expected_exception_is_allowed_but_must_occur()
     {
         var errors = new UnexpectedErrors();
         errors.Expect(nameof(DivideByZeroException));
@@ -46,7 +46,7 @@ public sealed class UnexpectedErrorsTests
     }
 
     [Fact]
-    public void The_declaration_covers_the_whole_stack_trace_and_no_other_exception()
+    public void Expecting_an_exception_covers_its_whole_stack_trace_but_no_other_exception()
     {
         var errors = new UnexpectedErrors();
         errors.Expect("IOException");
@@ -65,8 +65,8 @@ public sealed class UnexpectedErrorsTests
         try
         {
             var socket = Path.Combine(directory.FullName, "api.sock");
-            var settings = new GrpcServerSettings { SocketPath = socket, LoggerFactory = DefectLog.Create(errors) };
-            await using var server = await GrpcServer.StartAsync(settings, map => map.MapGrpcService(new Failing()),
+            var settings = new GrpcServerSettings { SocketPath = socket, LoggerFactory = UnexpectedErrorLogger.Create(errors) };
+            await using var server = await GrpcServer.StartAsync(settings, map => map.MapGrpcService(new FailingLockService()),
                 CancellationToken.None);
             using var channel = UnixChannel.Open(socket);
             var locks = new LockService.LockServiceClient(channel);
@@ -78,7 +78,7 @@ public sealed class UnexpectedErrorsTests
         }
     }
 
-    private sealed class Failing : LockService.LockServiceBase
+    private sealed class FailingLockService : LockService.LockServiceBase
     {
         public override Task<ListLocksResponse> ListLocks(ListLocksRequest request, ServerCallContext context) =>
             throw new DivideByZeroException();

@@ -9,12 +9,12 @@ namespace Membership.Grpc.Tests;
 /// <summary>Tests the four kinds of gRPC call (unary, server, client and duplex streaming) and how they end, over a Unix socket and TCP.</summary>
 public sealed class CallTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(20);
 
     [Theory]
     [InlineData(Transport.Unix)]
     [InlineData(Transport.Tcp)]
-    public async Task Unary_call_gives_reply_and_trailers(Transport transport)
+    public async Task Unary_call_returns_reply_and_trailers(Transport transport)
     {
         await using var server = await ProbeServer.StartAsync();
         var headers = new Metadata { { "echo-text", "plain value" }, { "echo-bytes-bin", [0, 1, 254, 255] } };
@@ -29,7 +29,7 @@ public sealed class CallTests
     }
 
     [Fact]
-    public async Task Blocking_unary_call_gives_its_reply()
+    public async Task Blocking_unary_call_returns_its_reply()
     {
         await using var server = await ProbeServer.StartAsync();
 
@@ -39,7 +39,7 @@ public sealed class CallTests
     [Theory]
     [InlineData(Transport.Unix)]
     [InlineData(Transport.Tcp)]
-    public async Task Error_carries_code_text_of_any_language_and_details(Transport transport)
+    public async Task Error_carries_status_code_unicode_text_and_binary_details(Transport transport)
     {
         await using var server = await ProbeServer.StartAsync();
         const string Detail = "50 % größer\nals erlaubt — 漢字 🚦";
@@ -53,7 +53,7 @@ public sealed class CallTests
     }
 
     [Fact]
-    public async Task Unexpected_exception_is_named_but_its_message_stays_inside()
+    public async Task Unexpected_exception_reveals_its_type_to_the_client_but_not_its_message()
     {
         await using var server = await ProbeServer.StartAsync();
 
@@ -67,7 +67,7 @@ public sealed class CallTests
     [Theory]
     [InlineData(Transport.Unix)]
     [InlineData(Transport.Tcp)]
-    public async Task Messages_of_many_megabytes_pass_within_the_limits(Transport transport)
+    public async Task Multi_megabyte_messages_are_delivered_when_the_size_limits_allow_them(Transport transport)
     {
         await using var server = await ProbeServer.StartAsync(new GrpcServerOptions { MaxReceiveBytes = 17 << 20 });
         var order = new Order { Payload = ByteString.CopyFrom(new byte[16 << 20]), ReplyBytes = 12 << 20 };
@@ -100,7 +100,7 @@ public sealed class CallTests
     }
 
     [Fact]
-    public async Task Deadline_ends_the_call_on_both_sides()
+    public async Task Deadline_ends_the_call_on_client_and_server()
     {
         await using var server = await ProbeServer.StartAsync();
 
@@ -108,52 +108,52 @@ public sealed class CallTests
             async () => await server.Client().UnaryAsync(new Order { Wait = true }, deadline: DateTime.UtcNow.AddMilliseconds(200)));
 
         Assert.Equal(StatusCode.DeadlineExceeded, failure.StatusCode);
-        await server.Service.Cancelled.WaitAsync(Patience);
+        await server.Service.Cancelled.WaitAsync(WaitLimit);
     }
 
     [Theory]
     [InlineData("client cancelled")]
     [InlineData("deadline expired")]
     [InlineData(ProbeService.Revoked)]
-    public async Task Service_hears_of_an_answer_that_its_client_never_had(string why)
+    public async Task Service_is_notified_when_its_response_does_not_reach_the_client(string cause)
     {
         await using var server = await ProbeServer.StartAsync();
         await server.Client().UnaryAsync(new Order());
         await server.Client().UnaryAsync(new Order());   // ensures that the first call has ended on both the client and the server
-        Assert.False(server.Service.Unheard.Task.IsCompleted);
+        Assert.False(server.Service.ResponseUndelivered.Task.IsCompleted);
         using var cancel = new CancellationTokenSource();
 
-        var order = new Order { Text = why, Wait = why != ProbeService.Revoked, IgnoreCancel = true };
-        var call = server.Client().UnaryAsync(order, deadline: why == "deadline expired" ? DateTime.UtcNow.AddMilliseconds(100) : null, cancellationToken: cancel.Token);
-        if (why == "client cancelled")
+        var order = new Order { Text = cause, Wait = cause != ProbeService.Revoked, IgnoreCancel = true };
+        var call = server.Client().UnaryAsync(order, deadline: cause == "deadline expired" ? DateTime.UtcNow.AddMilliseconds(100) : null, cancellationToken: cancel.Token);
+        if (cause == "client cancelled")
         {
-            await server.Service.WaitReached.Task.WaitAsync(Patience);
+            await server.Service.WaitReached.Task.WaitAsync(WaitLimit);
             await cancel.CancelAsync();
         }
 
         await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync);
-        await server.Service.Unheard.Task.WaitAsync(Patience);
+        await server.Service.ResponseUndelivered.Task.WaitAsync(WaitLimit);
     }
 
     [Fact]
-    public async Task Cancel_ends_the_call_on_both_sides()
+    public async Task Cancellation_ends_the_call_on_client_and_server()
     {
         await using var server = await ProbeServer.StartAsync();
         using var cancel = new CancellationTokenSource();
 
         var call = server.Client().UnaryAsync(new Order { Wait = true }, cancellationToken: cancel.Token);
-        await server.Service.WaitReached.Task.WaitAsync(Patience);
+        await server.Service.WaitReached.Task.WaitAsync(WaitLimit);
         await cancel.CancelAsync();
 
         var failure = await Assert.ThrowsAsync<RpcException>(async () => await call);
         Assert.Equal(StatusCode.Cancelled, failure.StatusCode);
-        await server.Service.Cancelled.WaitAsync(Patience);
+        await server.Service.Cancelled.WaitAsync(WaitLimit);
     }
 
     [Theory]
     [InlineData(Transport.Unix)]
     [InlineData(Transport.Tcp)]
-    public async Task Server_stream_gives_every_message_in_order(Transport transport)
+    public async Task Server_stream_delivers_every_message_in_order(Transport transport)
     {
         await using var server = await ProbeServer.StartAsync();
         using var call = server.Client(transport).Produce(new Order { Count = 20_000, ReplyBytes = 50 });
@@ -191,12 +191,12 @@ public sealed class CallTests
 
         call.Dispose();
 
-        await server.Service.Cancelled.WaitAsync(Patience);
+        await server.Service.Cancelled.WaitAsync(WaitLimit);
         Assert.Equal(StatusCode.Cancelled, call.GetStatus().StatusCode);
     }
 
     [Fact]
-    public async Task Client_stream_delivers_every_message_also_when_they_wait_for_each_other()
+    public async Task Client_stream_delivers_every_message_when_writes_are_buffered()
     {
         await using var server = await ProbeServer.StartAsync();
         using var call = server.Client().Collect();
@@ -212,7 +212,7 @@ public sealed class CallTests
     }
 
     [Fact]
-    public async Task Early_error_reaches_a_client_that_still_sends()
+    public async Task Early_error_reaches_a_client_that_is_still_sending()
     {
         await using var server = await ProbeServer.StartAsync();
         using var call = server.Client().Collect();
@@ -221,7 +221,7 @@ public sealed class CallTests
         // A failed write only shows that the call has ended. The response carries the reason.
         await Assert.ThrowsAsync<RpcException>(async () =>
         {
-            while (true) await call.RequestStream.WriteAsync(order).WaitAsync(Patience);
+            while (true) await call.RequestStream.WriteAsync(order).WaitAsync(WaitLimit);
         });
         var failure = await Assert.ThrowsAsync<RpcException>(async () => await call);
 
@@ -232,25 +232,25 @@ public sealed class CallTests
     [Theory]
     [InlineData(Transport.Unix)]
     [InlineData(Transport.Tcp)]
-    public async Task Duplex_stream_answers_each_message_while_the_next_is_not_yet_sent(Transport transport)
+    public async Task Duplex_stream_replies_to_each_message_before_the_next_is_sent(Transport transport)
     {
         await using var server = await ProbeServer.StartAsync();
         using var call = server.Client(transport).Talk();
-        await call.ResponseHeadersAsync.WaitAsync(Patience);
+        await call.ResponseHeadersAsync.WaitAsync(WaitLimit);
 
         for (int number = 0; number < 200; number++)
         {
             await call.RequestStream.WriteAsync(new Order { Text = $"{number}" });
-            Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Patience));
+            Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitLimit));
             Assert.Equal($"{number}", call.ResponseStream.Current.Text);
         }
         await call.RequestStream.CompleteAsync();
 
-        Assert.False(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Patience));
+        Assert.False(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitLimit));
     }
 
     [Fact]
-    public async Task A_handler_that_ends_while_it_reads_does_not_spoil_the_next_call_of_its_connection()
+    public async Task Handler_that_exits_with_a_pending_read_does_not_break_the_next_call_on_the_connection()
     {
         await using var server = await ProbeServer.StartAsync();
         var client = server.Client(Transport.Unix);
@@ -258,13 +258,13 @@ public sealed class CallTests
         {
             using (var first = client.Talk())
             {
-                await first.RequestStream.WriteAsync(new Order { Text = ProbeService.LeaveReading });
-                await Assert.ThrowsAsync<RpcException>(() => first.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Patience));
+                await first.RequestStream.WriteAsync(new Order { Text = ProbeService.ExitWithPendingRead });
+                await Assert.ThrowsAsync<RpcException>(() => first.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitLimit));
             }
 
             using var second = client.Talk();
             await second.RequestStream.WriteAsync(new Order { Text = "heard" });
-            Assert.True(await second.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Patience));
+            Assert.True(await second.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitLimit));
         }
     }
 
@@ -276,10 +276,10 @@ public sealed class CallTests
         var unknown = new Method<byte[], byte[]>(MethodType.Unary, "no.such.Service", "Method.with.dots", marshaller, marshaller);
         var invoker = server.Channel(Transport.Unix).CreateCallInvoker();
 
-        var missing = await Assert.ThrowsAsync<RpcException>(async () => await server.Client().MissingAsync(new Order()));
-        var nowhere = await Assert.ThrowsAsync<RpcException>(async () => await invoker.AsyncUnaryCall(unknown, null, default, [1]));
+        var unknownMethod = await Assert.ThrowsAsync<RpcException>(async () => await server.Client().MissingAsync(new Order()));
+        var unknownService = await Assert.ThrowsAsync<RpcException>(async () => await invoker.AsyncUnaryCall(unknown, null, default, [1]));
 
-        Assert.Equal(StatusCode.Unimplemented, missing.StatusCode);
-        Assert.Equal(StatusCode.Unimplemented, nowhere.StatusCode);
+        Assert.Equal(StatusCode.Unimplemented, unknownMethod.StatusCode);
+        Assert.Equal(StatusCode.Unimplemented, unknownService.StatusCode);
     }
 }

@@ -10,57 +10,57 @@ namespace Membership.Grpc.Tests;
 /// <summary>Tests interoperability with third-party gRPC implementations (Python's grpcio and grpc-js).</summary>
 public sealed class InteropTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(60);
 
-    [ForeignFact(Foreign.Grpcio)]
-    public Task Grpcio_calls_this_server_over_a_unix_socket() =>
-        RunAsync(Foreign.Grpcio, server => ["client.py", $"unix:{server.SocketPath}"], PythonCases);
+    [InteropFact(GrpcImplementation.Grpcio)]
+    public Task Grpcio_calls_the_dotnet_server_over_a_unix_socket() =>
+        RunAsync(GrpcImplementation.Grpcio, server => ["client.py", $"unix:{server.SocketPath}"], PythonCases);
 
-    [ForeignFact(Foreign.Grpcio)]
-    public Task Grpcio_calls_this_server_over_tcp() =>
-        RunAsync(Foreign.Grpcio, server => ["client.py", server.TcpAddress.Authority], PythonCases);
+    [InteropFact(GrpcImplementation.Grpcio)]
+    public Task Grpcio_calls_the_dotnet_server_over_tcp() =>
+        RunAsync(GrpcImplementation.Grpcio, server => ["client.py", server.TcpAddress.Authority], PythonCases);
 
-    [ForeignFact(Foreign.Grpcio)]
-    public Task Grpcio_calls_this_server_over_mutual_tls() =>
-        RunAsync(Foreign.Grpcio, server => ["client.py", server.TlsAddress.Authority, .. Files(server)], PythonCases);
+    [InteropFact(GrpcImplementation.Grpcio)]
+    public Task Grpcio_calls_the_dotnet_server_over_mutual_tls() =>
+        RunAsync(GrpcImplementation.Grpcio, server => ["client.py", server.TlsAddress.Authority, .. GetClientTlsFiles(server)], PythonCases);
 
-    [ForeignFact(Foreign.GrpcJs)]
-    public Task Grpc_js_calls_this_server_over_a_unix_socket() =>
-        RunAsync(Foreign.GrpcJs, server => ["client.cjs", $"unix:{server.SocketPath}", ForeignCases.Protos], NodeCases);
+    [InteropFact(GrpcImplementation.GrpcJs)]
+    public Task Grpc_js_calls_the_dotnet_server_over_a_unix_socket() =>
+        RunAsync(GrpcImplementation.GrpcJs, server => ["client.cjs", $"unix:{server.SocketPath}", InteropScript.ProtoDirectory], NodeCases);
 
-    [ForeignFact(Foreign.GrpcJs)]
-    public Task Grpc_js_calls_this_server_over_tcp() =>
-        RunAsync(Foreign.GrpcJs, server => ["client.cjs", server.TcpAddress.Authority, ForeignCases.Protos], NodeCases);
+    [InteropFact(GrpcImplementation.GrpcJs)]
+    public Task Grpc_js_calls_the_dotnet_server_over_tcp() =>
+        RunAsync(GrpcImplementation.GrpcJs, server => ["client.cjs", server.TcpAddress.Authority, InteropScript.ProtoDirectory], NodeCases);
 
-    [ForeignFact(Foreign.GrpcJs)]
-    public Task Grpc_js_calls_this_server_over_mutual_tls() =>
-        RunAsync(Foreign.GrpcJs, server => ["client.cjs", server.TlsAddress.Authority, ForeignCases.Protos, .. Files(server)], NodeCases);
+    [InteropFact(GrpcImplementation.GrpcJs)]
+    public Task Grpc_js_calls_the_dotnet_server_over_mutual_tls() =>
+        RunAsync(GrpcImplementation.GrpcJs, server => ["client.cjs", server.TlsAddress.Authority, InteropScript.ProtoDirectory, .. GetClientTlsFiles(server)], NodeCases);
 
-    [ForeignFact(Foreign.Grpcio)]
-    public async Task Grpcio_without_a_certificate_does_not_get_past_the_handshake()
+    [InteropFact(GrpcImplementation.Grpcio)]
+    public async Task Grpcio_without_a_client_certificate_fails_the_tls_handshake()
     {
         await using var server = await ProbeServer.StartAsync();
 
-        using var client = ForeignProgram.Start(Foreign.Grpcio, "client.py", server.TlsAddress.Authority, server.ClientFiles.Authorities);
+        using var client = InteropInterpreter.Start(GrpcImplementation.Grpcio, "client.py", server.TlsAddress.Authority, server.ClientFiles.Authorities);
         client.StandardInput.Close();
-        string said = await client.StandardError.ReadToEndAsync().WaitAsync(Patience);
-        await client.WaitForExitAsync().WaitAsync(Patience);
+        string errorOutput = await client.StandardError.ReadToEndAsync().WaitAsync(WaitLimit);
+        await client.WaitForExitAsync().WaitAsync(WaitLimit);
 
         Assert.NotEqual(0, client.ExitCode);
-        Assert.Contains("UNAVAILABLE", said, StringComparison.Ordinal);
+        Assert.Contains("UNAVAILABLE", errorOutput, StringComparison.Ordinal);
         Assert.Null(server.Service.LastContext);
     }
 
-    [ForeignFact(Foreign.Grpcio)]
-    public async Task This_client_calls_a_grpcio_server()
+    [InteropFact(GrpcImplementation.Grpcio)]
+    public async Task Dotnet_client_calls_a_grpcio_server()
     {
-        using var server = ForeignProgram.Start(Foreign.Grpcio, "server.py");
-        string? port = await server.StandardOutput.ReadLineAsync().WaitAsync(Patience);
+        using var server = InteropInterpreter.Start(GrpcImplementation.Grpcio, "server.py");
+        string? port = await server.StandardOutput.ReadLineAsync().WaitAsync(WaitLimit);
         using var channel = GrpcChannel.ForAddress($"http://127.0.0.1:{port}");
         var invoker = channel.CreateCallInvoker();
 
         using var unary = invoker.AsyncUnaryCall(Method("Unary", MethodType.Unary), null, new CallOptions(new Metadata { { "echo-b-bin", [0, 255] } }), "hällo");
-        Assert.Equal("hällo", await unary.ResponseAsync.WaitAsync(Patience));
+        Assert.Equal("hällo", await unary.ResponseAsync.WaitAsync(WaitLimit));
         Assert.Equal([0, 255], unary.GetTrailers().GetValueBytes("echo-b-bin"));
 
         var failure = await Assert.ThrowsAsync<RpcException>(async () => await invoker.AsyncUnaryCall(Method("Unary", MethodType.Unary), null, default, "fail"));
@@ -78,19 +78,19 @@ public sealed class InteropTests
         using var collect = invoker.AsyncClientStreamingCall(Method("Collect", MethodType.ClientStreaming), null, default);
         for (int number = 0; number < 1000; number++) await collect.RequestStream.WriteAsync("x");
         await collect.RequestStream.CompleteAsync();
-        Assert.Equal("1000", await collect.ResponseAsync.WaitAsync(Patience));
+        Assert.Equal("1000", await collect.ResponseAsync.WaitAsync(WaitLimit));
 
         var missing = await Assert.ThrowsAsync<RpcException>(async () => await invoker.AsyncUnaryCall(Method("Nothing", MethodType.Unary), null, default, ""));
         Assert.Equal(StatusCode.Unimplemented, missing.StatusCode);
 
         server.StandardInput.Close();
-        await server.WaitForExitAsync().WaitAsync(Patience);
+        await server.WaitForExitAsync().WaitAsync(WaitLimit);
     }
 
     private const int PythonCases = 20;
     private const int NodeCases = 13;
 
-    private static string[] Files(ProbeServer server) => [server.ClientFiles.Authorities, server.ClientFiles.Certificate, server.ClientFiles.Key];
+    private static string[] GetClientTlsFiles(ProbeServer server) => [server.ClientFiles.Authorities, server.ClientFiles.Certificate, server.ClientFiles.Key];
 
     private static Method<string, string> Method(string name, MethodType type)
     {
@@ -98,7 +98,7 @@ public sealed class InteropTests
         return new Method<string, string>(type, "foreign.Probe", name, marshaller, marshaller);
     }
 
-    private static async Task RunAsync(Foreign foreign, Func<ProbeServer, string[]> command, int cases)
+    private static async Task RunAsync(GrpcImplementation implementation, Func<ProbeServer, string[]> command, int cases)
     {
         var health = new global::Grpc.HealthCheck.HealthServiceImpl();
         health.SetStatus(HealthNames.Live, global::Grpc.Health.V1.HealthCheckResponse.Types.ServingStatus.Serving);
@@ -107,7 +107,7 @@ public sealed class InteropTests
             endpoints.MapGrpcService(health);
             endpoints.MapGrpcReflection(Membership.Grpc.Tests.Protos.ProbeReflection.Descriptor.Services);
         });
-        string[] words = command(server);
-        await ForeignCases.PassAsync(cases, foreign, words[0], words[1..]);
+        string[] commandLine = command(server);
+        await InteropScript.AssertPassesAsync(cases, implementation, commandLine[0], commandLine[1..]);
     }
 }

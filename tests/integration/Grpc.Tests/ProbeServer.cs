@@ -28,7 +28,7 @@ internal sealed class ProbeServer : IAsyncDisposable
 
     public GrpcServer Server => _server;
 
-    public string SocketPath => SocketIn(_directory);
+    public string SocketPath => GetSocketPath(_directory);
 
     public Uri TcpAddress => new(_server.Addresses.Single(address => address.StartsWith("http:", StringComparison.Ordinal) && !address.Contains("unix", StringComparison.Ordinal)));
 
@@ -49,7 +49,7 @@ internal sealed class ProbeServer : IAsyncDisposable
         var (serverFiles, clientFiles) = MakeCertificates(directory);
         var settings = new GrpcServerSettings
         {
-            SocketPath = SocketIn(directory),
+            SocketPath = GetSocketPath(directory),
             Tcp = new IPEndPoint(IPAddress.Loopback, 0),
             Tls = new TlsListener(new IPEndPoint(IPAddress.Loopback, 0), TlsCredentials.Load(serverFiles)),
             Options = options ?? new GrpcServerOptions(),
@@ -96,15 +96,15 @@ internal sealed class ProbeServer : IAsyncDisposable
 
     private static (TlsFiles Server, TlsFiles Client) MakeCertificates(string directory)
     {
-        var made = CertificateAuthority.Create("probe authority", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
-        using var authority = X509Certificate2.CreateFromPem(made.CertificatePem, made.KeyPem);
+        var authorityPem = CertificateAuthority.Create("probe authority", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
+        using var authority = X509Certificate2.CreateFromPem(authorityPem.CertificatePem, authorityPem.KeyPem);
         string authorities = Path.Combine(directory, "ca.pem");
-        File.WriteAllText(authorities, made.CertificatePem);
+        File.WriteAllText(authorities, authorityPem.CertificatePem);
         return (Issue("server", CertificateUse.Node, ["127.0.0.1", "localhost"]), Issue("client", CertificateUse.Client, []));
 
-        TlsFiles Issue(string name, CertificateUse use, string[] alternatives)
+        TlsFiles Issue(string name, CertificateUse use, string[] alternativeNames)
         {
-            var issued = CertificateAuthority.Issue(authority, use, name, alternatives, DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
+            var issued = CertificateAuthority.Issue(authority, use, name, alternativeNames, DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
             var files = new TlsFiles { Authorities = authorities, Certificate = Path.Combine(directory, $"{name}.pem"), Key = Path.Combine(directory, $"{name}.key") };
             File.WriteAllText(files.Certificate, issued.CertificatePem);
             File.WriteAllText(files.Key, issued.KeyPem);
@@ -113,7 +113,7 @@ internal sealed class ProbeServer : IAsyncDisposable
         }
     }
 
-    private static string SocketIn(string directory) => Path.Combine(directory, "api.sock");
+    private static string GetSocketPath(string directory) => Path.Combine(directory, "api.sock");
 }
 
 /// <summary>The transport over which a test connects to its server.</summary>

@@ -8,7 +8,7 @@ namespace Membership.Grpc.Tests;
 internal class ProbeService : Probe.ProbeBase
 {
     /// <summary>The request text that makes the duplex handler exit while its read of the next request is still pending.</summary>
-    public const string LeaveReading = "leave reading";
+    public const string ExitWithPendingRead = "leave reading";
 
     /// <summary>The request text that makes the service revoke the caller's authorization after it has handled the request.</summary>
     public const string Revoked = "revoked";
@@ -21,7 +21,7 @@ internal class ProbeService : Probe.ProbeBase
     public Task Cancelled => _cancelled.Task;
 
     /// <summary>Completes when the server detects that the response to a unary call did not reach the client.</summary>
-    public TaskCompletionSource Unheard { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    public TaskCompletionSource ResponseUndelivered { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public TaskCompletionSource WaitReached { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -36,8 +36,8 @@ internal class ProbeService : Probe.ProbeBase
         {
             context.ResponseTrailers.Add(entry);
         }
-        await EndAsync(request, context);
-        context.OnUnanswered(() => Unheard.TrySetResult());
+        await WaitOrFailAsRequestedAsync(request, context);
+        context.OnUnanswered(() => ResponseUndelivered.TrySetResult());
         if (request.Text == Revoked) context.Revoke(new Status(StatusCode.PermissionDenied, "no longer"));
         return new Reply { Text = request.Text, Payload = Payload(request), Count = (ulong)request.Payload.Length };
     }
@@ -48,7 +48,7 @@ internal class ProbeService : Probe.ProbeBase
         await foreach (var order in requestStream.ReadAllAsync(context.CancellationToken))
         {
             count++;
-            if (order.Count == count) await EndAsync(order, context);
+            if (order.Count == count) await WaitOrFailAsRequestedAsync(order, context);
         }
         return new Reply { Count = count };
     }
@@ -61,7 +61,7 @@ internal class ProbeService : Probe.ProbeBase
             responseStream.WriteOptions = new WriteOptions(number < request.Count ? WriteFlags.BufferHint : default);
             await responseStream.WriteAsync(new Reply { Count = number, Payload = Payload(request) });
         }
-        await EndAsync(request, context);
+        await WaitOrFailAsRequestedAsync(request, context);
     }
 
     public override async Task Talk(IAsyncStreamReader<Order> requestStream, IServerStreamWriter<Reply> responseStream, ServerCallContext context)
@@ -69,20 +69,20 @@ internal class ProbeService : Probe.ProbeBase
         while (await requestStream.MoveNext(context.CancellationToken))
         {
             var order = requestStream.Current;
-            if (order.Text == LeaveReading)
+            if (order.Text == ExitWithPendingRead)
             {
                 _ = requestStream.MoveNext(context.CancellationToken);
                 throw new RpcException(new Status(StatusCode.Aborted, "enough"));
             }
 
             await responseStream.WriteAsync(new Reply { Text = order.Text, Payload = Payload(order) });
-            await EndAsync(order, context);
+            await WaitOrFailAsRequestedAsync(order, context);
         }
     }
 
     private static ByteString Payload(Order order) => ByteString.CopyFrom(new byte[order.ReplyBytes]);
 
-    private async Task EndAsync(Order order, ServerCallContext context)
+    private async Task WaitOrFailAsRequestedAsync(Order order, ServerCallContext context)
     {
         if (order.Wait)
         {

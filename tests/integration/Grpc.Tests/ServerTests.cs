@@ -13,9 +13,9 @@ namespace Membership.Grpc.Tests;
 /// <summary>Tests the gRPC server's size limits, authorization, socket handling and graceful shutdown.</summary>
 public sealed class ServerTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(20);
 
-    private static readonly Metadata GzipWish = new() { { "grpc-internal-encoding-request", "gzip" } };
+    private static readonly Metadata GzipRequestHeaders = new() { { "grpc-internal-encoding-request", "gzip" } };
 
     [Theory]
     [InlineData(Transport.Unix)]
@@ -25,7 +25,7 @@ public sealed class ServerTests
         await using var server = await ProbeServer.StartAsync(new GrpcServerOptions { CompressReplies = true });
         var order = new Order { Text = "zipped", Payload = ByteString.CopyFrom(new byte[3 << 20]), ReplyBytes = 2 << 20 };
 
-        var reply = await server.Client(transport).UnaryAsync(order, GzipWish);
+        var reply = await server.Client(transport).UnaryAsync(order, GzipRequestHeaders);
 
         Assert.Equal(3UL << 20, reply.Count);
         Assert.Equal(2 << 20, reply.Payload.Length);
@@ -38,7 +38,7 @@ public sealed class ServerTests
         await using var server = await ProbeServer.StartAsync();
         var order = new Order { Payload = ByteString.CopyFrom(new byte[64 << 20]) };
 
-        var failure = await Assert.ThrowsAsync<RpcException>(async () => await server.Client().UnaryAsync(order, GzipWish));
+        var failure = await Assert.ThrowsAsync<RpcException>(async () => await server.Client().UnaryAsync(order, GzipRequestHeaders));
 
         Assert.Equal(StatusCode.ResourceExhausted, failure.StatusCode);
         Assert.Contains("exceeds the maximum", failure.Status.Detail, StringComparison.Ordinal);
@@ -56,23 +56,23 @@ public sealed class ServerTests
     }
 
     [Fact]
-    public async Task Stopping_ends_streams_with_unavailable_and_lets_single_replies_finish()
+    public async Task Shutdown_ends_streams_with_unavailable_and_lets_unary_calls_finish()
     {
         var service = new SlowService();
         await using var server = await ProbeServer.StartAsync(service);
         using var stream = server.Client().Produce(new Order { Count = 1, Wait = true });
         Assert.True(await stream.ResponseStream.MoveNext(CancellationToken.None));
         using var talk = server.Client().Talk();
-        await talk.ResponseHeadersAsync.WaitAsync(Patience);
-        using var single = server.Client().UnaryAsync(new Order { Text = "finished" });
-        await service.SingleBegan.Task.WaitAsync(Patience);
+        await talk.ResponseHeadersAsync.WaitAsync(WaitLimit);
+        using var unary = server.Client().UnaryAsync(new Order { Text = "finished" });
+        await service.UnaryStarted.Task.WaitAsync(WaitLimit);
 
         var stopped = server.Server.StopAsync(CancellationToken.None);
-        await service.StreamEnds.Task.WaitAsync(Patience);
-        service.SingleMayEnd.SetResult();
+        await service.StreamEnding.Task.WaitAsync(WaitLimit);
+        service.UnaryMayFinish.SetResult();
 
-        Assert.Equal("finished", (await single.ResponseAsync.WaitAsync(Patience)).Text);
-        await stopped.WaitAsync(Patience);   // completes although no client reads the streams
+        Assert.Equal("finished", (await unary.ResponseAsync.WaitAsync(WaitLimit)).Text);
+        await stopped.WaitAsync(WaitLimit);   // completes although no client reads the streams
         var streamEnd = await Assert.ThrowsAsync<RpcException>(() => stream.ResponseStream.MoveNext(CancellationToken.None));
         var talkEnd = await Assert.ThrowsAsync<RpcException>(() => talk.ResponseStream.MoveNext(CancellationToken.None));
         Assert.True(streamEnd.StatusCode == StatusCode.Unavailable, streamEnd.ToString());
@@ -85,15 +85,15 @@ public sealed class ServerTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Revoked_stream_ends_with_its_status_also_when_nobody_reads_it(bool withToken)
+    public async Task Revoked_stream_ends_with_the_given_status_even_if_the_client_is_not_reading(bool withToken)
     {
         var service = new FloodingService(withToken);
         await using var server = await ProbeServer.StartAsync(service);
         using var flood = server.Client().Produce(new Order());
-        var call = await service.Blocked.Task.WaitAsync(Patience);
+        var call = await service.Blocked.Task.WaitAsync(WaitLimit);
 
         call.Revoke(new Status(StatusCode.PermissionDenied, "no longer"));
-        await service.Ended.Task.WaitAsync(Patience);
+        await service.Ended.Task.WaitAsync(WaitLimit);
 
         var end = await Assert.ThrowsAsync<RpcException>(async () =>
         {
@@ -104,12 +104,12 @@ public sealed class ServerTests
     }
 
     [Fact]
-    public async Task Authorisation_is_asked_before_the_handler_and_knows_the_peer()
+    public async Task Authorization_runs_before_the_handler_and_sees_the_peer_identity()
     {
-        UnixPeer? asked = null;
+        UnixPeer? authorizedPeer = null;
         Status? Refuse(ServerCallContext context)
         {
-            asked = context.GetUnixPeer();
+            authorizedPeer = context.GetUnixPeer();
             Assert.Equal(UnixPeer.OwnUserId.ToString(System.Globalization.CultureInfo.InvariantCulture), context.AuthContext.PeerIdentity.Single().Value);
             return new Status(StatusCode.PermissionDenied, "only operators");
         }
@@ -123,12 +123,12 @@ public sealed class ServerTests
         Assert.Equal(StatusCode.PermissionDenied, streaming.StatusCode);
         Assert.Equal("only operators", unary.Status.Detail);
         Assert.Null(server.Service.LastContext);
-        Assert.Equal(Environment.ProcessId, asked!.Value.ProcessId);
-        Assert.Equal(UnixPeer.OwnUserId, asked.Value.UserId);
+        Assert.Equal(Environment.ProcessId, authorizedPeer!.Value.ProcessId);
+        Assert.Equal(UnixPeer.OwnUserId, authorizedPeer.Value.UserId);
     }
 
     [Fact]
-    public async Task Peer_of_a_tcp_call_has_no_user()
+    public async Task Tcp_call_has_no_unix_peer_identity()
     {
         await using var server = await ProbeServer.StartAsync();
 
@@ -148,7 +148,7 @@ public sealed class ServerTests
     }
 
     [Fact]
-    public async Task Handler_that_ends_late_and_well_after_its_deadline_has_missed_it()
+    public async Task Handler_that_succeeds_after_the_deadline_still_yields_deadline_exceeded()
     {
         await using var server = await ProbeServer.StartAsync();
         var order = new Order { Wait = true, IgnoreCancel = true };
@@ -169,14 +169,14 @@ public sealed class ServerTests
         for (int number = 0; number < 1000; number++)
         {
             using var call = client.Produce(new Order { Count = 1, Wait = true });
-            await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Patience);
+            await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitLimit);
         }
 
         Assert.Equal("still here", (await client.UnaryAsync(new Order { Text = "still here" })).Text);
     }
 
     [Fact]
-    public void Kestrel_lets_streams_be_silent_and_long()
+    public void Kestrel_is_configured_without_minimum_data_rates_or_a_body_size_limit()
     {
         var kestrel = new KestrelServerOptions();
 
@@ -189,7 +189,7 @@ public sealed class ServerTests
 
     /// <summary>With Kestrel's default minimum data rate, the connection is closed after 5.3 s of silence. That is real time, so the test cannot wait less.</summary>
     [Fact]
-    public async Task Client_stream_may_be_silent_for_longer_than_kestrels_patience()
+    public async Task Client_stream_may_be_idle_for_longer_than_kestrel_allows_by_default()
     {
         await using var server = await ProbeServer.StartAsync();
         using var call = server.Client().Collect();
@@ -199,24 +199,24 @@ public sealed class ServerTests
         await call.RequestStream.WriteAsync(new Order());
         await call.RequestStream.CompleteAsync();
 
-        Assert.Equal(2UL, (await call.ResponseAsync.WaitAsync(Patience)).Count);
+        Assert.Equal(2UL, (await call.ResponseAsync.WaitAsync(WaitLimit)).Count);
     }
 
     [Fact]
-    public async Task Socket_has_its_mode_and_replaces_one_that_nobody_listens_on()
+    public async Task Server_sets_the_socket_mode_and_replaces_a_stale_socket_but_not_a_live_one()
     {
         string directory = Directory.CreateTempSubdirectory("grpc-").FullName;
         string path = Path.Combine(directory, "api.sock");
         // A crashed server leaves a socket that is bound but has no listener. Disposing this socket would remove the file.
-        using var dead = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        dead.Bind(new UnixDomainSocketEndPoint(path));
+        using var staleSocket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        staleSocket.Bind(new UnixDomainSocketEndPoint(path));
 
         await using (var server = await GrpcServer.StartAsync(Settings(path), _ => { }, CancellationToken.None))
         {
             Assert.Equal("0600", Convert.ToString((int)File.GetUnixFileMode(path), 8).PadLeft(4, '0'));
             await Assert.ThrowsAsync<IOException>(() => GrpcServer.StartAsync(Settings(path), _ => { }, CancellationToken.None));
         }
-        dead.Dispose();
+        staleSocket.Dispose();
         Directory.Delete(directory, recursive: true);
 
         static GrpcServerSettings Settings(string path) =>
@@ -224,20 +224,20 @@ public sealed class ServerTests
     }
 
     [Fact]
-    public void Client_talks_to_root_to_itself_and_to_whom_it_was_told_to_trust()
+    public void Client_accepts_only_servers_run_by_root_its_own_user_or_a_trusted_user()
     {
-        uint stranger = UnixPeer.OwnUserId + 4711;
+        uint otherUserId = UnixPeer.OwnUserId + 4711;
 
         UnixChannel.VerifyServerUser("/s", new UnixPeer(1, 0, 0), []);
         UnixChannel.VerifyServerUser("/s", new UnixPeer(1, UnixPeer.OwnUserId, 0), []);
-        UnixChannel.VerifyServerUser("/s", new UnixPeer(1, stranger, 0), [stranger]);
+        UnixChannel.VerifyServerUser("/s", new UnixPeer(1, otherUserId, 0), [otherUserId]);
 
-        Assert.Contains($"runs as user {stranger}", Assert.Throws<SecurityException>(() => UnixChannel.VerifyServerUser("/s", new UnixPeer(1, stranger, 0), [])).Message, StringComparison.Ordinal);
+        Assert.Contains($"runs as user {otherUserId}", Assert.Throws<SecurityException>(() => UnixChannel.VerifyServerUser("/s", new UnixPeer(1, otherUserId, 0), [])).Message, StringComparison.Ordinal);
         Assert.Throws<SecurityException>(() => UnixChannel.VerifyServerUser("/s", null, []));
     }
 
     [Fact]
-    public async Task Absent_server_is_unavailable_and_named()
+    public async Task Missing_socket_returns_unavailable_with_the_socket_path()
     {
         using var channel = UnixChannel.Open("/nonexistent/api.sock");
 
@@ -249,11 +249,11 @@ public sealed class ServerTests
     }
 
     [Fact]
-    public async Task A_socket_that_nobody_serves_any_more_is_told_apart_from_none()
+    public async Task Stale_socket_is_reported_as_connection_refused_rather_than_missing()
     {
         string path = Path.Combine(Path.GetTempPath(), $"left-{Guid.NewGuid():n}.sock");
-        using var left = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        left.Bind(new UnixDomainSocketEndPoint(path));
+        using var staleSocket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        staleSocket.Bind(new UnixDomainSocketEndPoint(path));
         using var channel = UnixChannel.Open(path);
 
         var failure = await Assert.ThrowsAsync<RpcException>(async () => await new Probe.ProbeClient(channel).UnaryAsync(new Order()));
@@ -262,7 +262,7 @@ public sealed class ServerTests
     }
 
     [Fact]
-    public void A_socket_that_is_closed_to_this_user_is_a_refusal_and_no_failure_that_passes()
+    public void Inaccessible_socket_returns_permission_denied_rather_than_a_transient_error()
     {
         var status = UnixChannel.DescribeConnectFailure(new SocketException((int)SocketError.AccessDenied), "/run/membership/api.sock");
 
@@ -271,18 +271,18 @@ public sealed class ServerTests
     }
 
     [Fact]
-    public async Task Writes_to_a_server_that_is_gone_fail_as_unavailable()
+    public async Task Writes_to_a_stopped_server_fail_as_unavailable_or_cancelled()
     {
         for (int round = 0; round < 20; round++)
         {
             await using var server = await ProbeServer.StartAsync();
             using var call = server.Client().Talk();
             await call.RequestStream.WriteAsync(new Order());
-            Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Patience));
+            Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitLimit));
             var order = new Order { Payload = ByteString.CopyFrom(new byte[1000]) };
             var writes = Assert.ThrowsAsync<RpcException>(async () =>
             {
-                while (true) await call.RequestStream.WriteAsync(order).WaitAsync(Patience);
+                while (true) await call.RequestStream.WriteAsync(order).WaitAsync(WaitLimit);
             });
 
             using var now = new CancellationTokenSource();
@@ -298,18 +298,18 @@ public sealed class ServerTests
     private sealed class SlowService : ProbeService
     {
         /// <summary>How long the duplex handler spends on cleanup after its stream has been cancelled.</summary>
-        private static readonly TimeSpan CleaningUp = TimeSpan.FromMilliseconds(300);
+        private static readonly TimeSpan CleanupTime = TimeSpan.FromMilliseconds(300);
 
-        public TaskCompletionSource SingleBegan { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource UnaryStarted { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public TaskCompletionSource SingleMayEnd { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource UnaryMayFinish { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public TaskCompletionSource StreamEnds { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource StreamEnding { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public override async Task<Reply> Unary(Order request, ServerCallContext context)
         {
-            SingleBegan.TrySetResult();
-            await SingleMayEnd.Task;
+            UnaryStarted.TrySetResult();
+            await UnaryMayFinish.Task;
             return new Reply { Text = request.Text };
         }
 
@@ -321,8 +321,8 @@ public sealed class ServerTests
             }
             finally
             {
-                StreamEnds.TrySetResult();
-                await Task.Delay(CleaningUp);
+                StreamEnding.TrySetResult();
+                await Task.Delay(CleanupTime);
             }
         }
     }
@@ -336,13 +336,13 @@ public sealed class ServerTests
 
         public override async Task Produce(Order request, IServerStreamWriter<Reply> responseStream, ServerCallContext context)
         {
-            using var own = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
+            using var linkedCancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
             var reply = new Reply { Payload = ByteString.CopyFrom(new byte[64 << 10]) };
             try
             {
                 while (true)
                 {
-                    var written = withToken ? responseStream.WriteAsync(reply, own.Token) : responseStream.WriteAsync(reply);
+                    var written = withToken ? responseStream.WriteAsync(reply, linkedCancellation.Token) : responseStream.WriteAsync(reply);
                     if (await Task.WhenAny(written, Task.Delay(TimeSpan.FromSeconds(1))) != written) Blocked.TrySetResult(context);
                     await written;
                 }

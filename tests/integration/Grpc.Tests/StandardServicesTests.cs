@@ -11,10 +11,10 @@ namespace Membership.Grpc.Tests;
 
 public sealed class StandardServicesTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(20);
 
     [Fact]
-    public async Task Health_is_told_by_name_and_unknown_names_are_not_found()
+    public async Task Health_check_reports_each_service_by_name_and_returns_not_found_for_unknown_names()
     {
         var health = new global::Grpc.HealthCheck.HealthServiceImpl();
         health.SetStatus(HealthNames.Live, HealthCheckResponse.Types.ServingStatus.Serving);
@@ -32,7 +32,7 @@ public sealed class StandardServicesTests
     }
 
     [Fact]
-    public async Task Health_watch_tells_the_status_now_and_every_change()
+    public async Task Health_watch_streams_the_current_status_and_every_change()
     {
         var health = new global::Grpc.HealthCheck.HealthServiceImpl();
         await using var server = await ProbeServer.StartAsync(map: endpoints => endpoints.MapGrpcService(health));
@@ -46,21 +46,21 @@ public sealed class StandardServicesTests
 
         async Task<HealthCheckResponse.Types.ServingStatus> NextAsync()
         {
-            Assert.True(await watch.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Patience));
+            Assert.True(await watch.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitLimit));
             return watch.ResponseStream.Current.Status;
         }
     }
 
     [Fact]
-    public async Task Reflection_lists_services_and_gives_files_by_name_and_symbol()
+    public async Task Reflection_lists_services_and_returns_files_by_name_and_symbol()
     {
         await using var server = await ProbeServer.StartAsync(map: endpoints => endpoints.MapGrpcReflection(ProbeReflection.Descriptor.Services));
         using var call = new ServerReflection.ServerReflectionClient(server.Channel(Transport.Unix)).ServerReflectionInfo();
 
-        var list = await AskAsync(new ServerReflectionRequest { ListServices = "" });
-        var bySymbol = await AskAsync(new ServerReflectionRequest { FileContainingSymbol = "membership.grpc.tests.Probe.Unary" });
-        var byFile = await AskAsync(new ServerReflectionRequest { FileByFilename = "probe.proto" });
-        var missing = await AskAsync(new ServerReflectionRequest { FileContainingSymbol = "no.such.Thing" });
+        var list = await QueryAsync(new ServerReflectionRequest { ListServices = "" });
+        var bySymbol = await QueryAsync(new ServerReflectionRequest { FileContainingSymbol = "membership.grpc.tests.Probe.Unary" });
+        var byFile = await QueryAsync(new ServerReflectionRequest { FileByFilename = "probe.proto" });
+        var missing = await QueryAsync(new ServerReflectionRequest { FileContainingSymbol = "no.such.Thing" });
         await call.RequestStream.CompleteAsync();
 
         Assert.Equal(
@@ -70,12 +70,12 @@ public sealed class StandardServicesTests
         Assert.Equal("probe.proto", file.Name);
         Assert.Equal(bySymbol.FileDescriptorResponse, byFile.FileDescriptorResponse);
         Assert.Equal((int)StatusCode.NotFound, missing.ErrorResponse.ErrorCode);
-        Assert.False(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Patience));
+        Assert.False(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitLimit));
 
-        async Task<ServerReflectionResponse> AskAsync(ServerReflectionRequest request)
+        async Task<ServerReflectionResponse> QueryAsync(ServerReflectionRequest request)
         {
             await call.RequestStream.WriteAsync(request);
-            Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Patience));
+            Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitLimit));
             return call.ResponseStream.Current;
         }
     }

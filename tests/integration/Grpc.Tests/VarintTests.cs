@@ -15,10 +15,10 @@ public sealed class VarintTests
     {
         foreach (var number in Numbers)
         {
-            var expected = Encoded(number);
-            foreach (var room in new[] { expected.Length, expected.Length + 3, 20 })
+            var expected = EncodeWithProtobuf(number);
+            foreach (var bufferLength in new[] { expected.Length, expected.Length + 3, 20 })
             {
-                var bytes = Enumerable.Repeat((byte)0xff, room).ToArray();
+                var bytes = Enumerable.Repeat((byte)0xff, bufferLength).ToArray();
                 Assert.Equal((expected.Length, expected.Length), (Varint.Length(number), Varint.Write(bytes, number)));
                 Assert.Equal(expected, bytes[..expected.Length]);
                 Assert.Equal((number, expected.Length), (Varint.Read(bytes, out var length), length));
@@ -31,7 +31,7 @@ public sealed class VarintTests
     [InlineData("80")]
     [InlineData("80808080808080")]
     [InlineData("8080808080808080808080")]
-    public void A_number_without_end_has_no_length(string bytes)
+    public void Unterminated_varint_is_read_with_length_zero(string bytes)
     {
         Varint.Read(Convert.FromHexString(bytes), out var length);
 
@@ -39,13 +39,13 @@ public sealed class VarintTests
     }
 
     [Fact]
-    public void A_length_that_is_longer_than_it_needs_to_be_is_read()
+    public void Varint_with_redundant_continuation_bytes_is_accepted()
     {
         Assert.Equal(5UL, Varint.Read([0x85, 0x80, 0x80, 0x00, 0xff, 0xff, 0xff, 0xff], out var length));
         Assert.Equal(4, length);
     }
 
-    private static byte[] Encoded(ulong number)
+    private static byte[] EncodeWithProtobuf(ulong number)
     {
         using var stream = new MemoryStream();
         using (var output = new CodedOutputStream(stream, leaveOpen: true)) output.WriteUInt64(number);

@@ -10,33 +10,33 @@ public class DropInTests
     private static readonly KeeperCommand.AddScanTarget Db = new("db", "systemd", """{"unit":"db.service"}""");
 
     [SystemdFact]
-    public async Task Units_of_the_cluster_are_not_restarted_by_systemd_and_who_else_starts_them_is_named()
+    public async Task Managed_units_get_restart_disabled_and_boot_or_timer_activation_is_reported()
     {
         using var systemd = await PrivateSystemd.StartAsync("db.service", "[Service]\nExecStart=/bin/sleep 1000\nRestart=always\n[Install]\nWantedBy=default.target\n");
-        systemd.Describe("db.timer", "[Timer]\nOnActiveSec=1h\n");
-        systemd.Describe("other.service", "[Service]\nExecStart=/bin/sleep 1000\nRestart=always\n");
-        Assert.Equal(0, systemd.Say("enable", "db.service").Code);
-        Assert.Equal(0, systemd.Say("start", "db.timer").Code);
-        await using var keeper = await KeeperRun.StartAsync(through: systemd.Through);
-        await using var daemon = await keeper.GreetAsync();
-        string Restarts(string unit) => systemd.Say("show", "--property=Restart", "--value", unit).Output.Trim();
+        systemd.AddUnit("db.timer", "[Timer]\nOnActiveSec=1h\n");
+        systemd.AddUnit("other.service", "[Service]\nExecStart=/bin/sleep 1000\nRestart=always\n");
+        Assert.Equal(0, systemd.Systemctl("enable", "db.service").Code);
+        Assert.Equal(0, systemd.Systemctl("start", "db.timer").Code);
+        await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        string GetRestartSetting(string unit) => systemd.Systemctl("show", "--property=Restart", "--value", unit).Output.Trim();
 
-        await daemon.LookAsync(1, Db);
-        await Eventually.HoldsAsync("systemd load the drop-in", Deadline, () => Restarts("db") == "no", () => keeper.Log);
-        Assert.Equal("always", Restarts("other"));
+        await daemon.ScanAsync(1, Db);
+        await Eventually.HoldsAsync("systemd load the drop-in", Deadline, () => GetRestartSetting("db") == "no", () => keeper.Log);
+        Assert.Equal("always", GetRestartSetting("other"));
         Assert.Equal(
             [
                 new ScanWarning("db", "starts-by-itself", "unit db.service is enabled to start at boot, but only the cluster may start it", "systemctl disable db.service"),
                 new ScanWarning("db", "starts-by-itself", "unit db.service is also triggered by db.timer, but only the cluster may start it", "systemctl disable --now db.timer"),
             ],
-            daemon.Told.OfType<KeeperEvent.ScanResult>().Single().Remarks!);
+            daemon.Events.OfType<KeeperEvent.ScanResult>().Single().Remarks!);
 
         // The keeper removes the drop-in once the unit has been absent from two scans.
         var number = 1UL;
         await Eventually.HoldsAsync("systemd unload the drop-in", Deadline, async () =>
         {
-            await daemon.LookAsync(++number);
-            return Restarts("db") == "always";
+            await daemon.ScanAsync(++number);
+            return GetRestartSetting("db") == "always";
         });
     }
 
@@ -48,16 +48,16 @@ public class DropInTests
     {
         const string Service = "[Service]\nExecStart=/bin/sleep 1000\nRestart=always\n";
         using var systemd = await PrivateSystemd.StartAsync("db.service", $"[Unit]\n{order}\n{Service}");
-        systemd.Describe("membershipd.service", Service);
-        systemd.Describe("web.service", Service);
-        systemd.Describe(@"my\x2dapp.service", $"[Unit]\nAfter=multi-user.target\n{Service}");
-        systemd.Describe("multi-user.target", "[Unit]\nWants=membershipd.service\n");   // the target is ordered after the daemon only implicitly
-        Assert.Equal(0, systemd.Say("start", "multi-user.target").Code);
-        await using var keeper = await KeeperRun.StartAsync(through: systemd.Through);
-        await using var daemon = await keeper.GreetAsync();
-        string Show(string unit, string property) => systemd.Say("show", $"--property={property}", "--value", unit).Output.Trim();
+        systemd.AddUnit("membershipd.service", Service);
+        systemd.AddUnit("web.service", Service);
+        systemd.AddUnit(@"my\x2dapp.service", $"[Unit]\nAfter=multi-user.target\n{Service}");
+        systemd.AddUnit("multi-user.target", "[Unit]\nWants=membershipd.service\n");   // the target is ordered after the daemon only implicitly
+        Assert.Equal(0, systemd.Systemctl("start", "multi-user.target").Code);
+        await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        string Show(string unit, string property) => systemd.Systemctl("show", $"--property={property}", "--value", unit).Output.Trim();
 
-        await daemon.LookAsync(1, Db, new KeeperCommand.AddScanTarget("web", "systemd", """{"unit":"web.service"}"""));
+        await daemon.ScanAsync(1, Db, new KeeperCommand.AddScanTarget("web", "systemd", """{"unit":"web.service"}"""));
 
         await Eventually.HoldsAsync("a warning", Deadline,
             () => keeper.Log.Contains($"({chain})", StringComparison.Ordinal), () => keeper.Log);
@@ -67,33 +67,33 @@ public class DropInTests
     }
 
     [Fact]
-    public async Task The_order_is_unknown_if_systemd_does_not_answer_one_of_the_queries()
+    public async Task Unit_order_is_unknown_if_any_systemd_query_gets_no_response()
     {
-        var answers = new Queue<string?>(["Id=db.service\nAfter=multi-user.target\n\nId=membershipd.service\nAfter=\n", null]);
+        var responses = new Queue<string?>(["Id=db.service\nAfter=multi-user.target\n\nId=membershipd.service\nAfter=\n", null]);
 
-        Assert.Null(await Resources.UnitOrder.ReadAsync(["db.service"], "membershipd.service", _ => Task.FromResult(answers.Dequeue())));
+        Assert.Null(await Resources.UnitOrder.ReadAsync(["db.service"], "membershipd.service", _ => Task.FromResult(responses.Dequeue())));
     }
 
     [SystemdFact]
-    public async Task At_a_shutdown_a_unit_waits_for_the_daemon_and_ends_when_the_daemon_stops_it()
+    public async Task At_shutdown_a_managed_unit_keeps_running_until_the_daemon_stops_it()
     {
         using var systemd = await PrivateSystemd.StartAsync("db.service", "[Unit]\nPartOf=all.target\n[Service]\nExecStart=/bin/sleep 1000\n");
-        systemd.Describe("all.target", "[Unit]\n");
-        systemd.Describe("membershipd.service", "[Unit]\nPartOf=all.target\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\nExecStop=/bin/sh -c 'while test ! -e /run/done; do sleep 0.1; done'\n");
-        Assert.Equal(0, systemd.Say("start", "all.target", "membershipd").Code);
-        await using var keeper = await KeeperRun.StartAsync(through: systemd.Through);
-        await using var daemon = await keeper.GreetAsync();
+        systemd.AddUnit("all.target", "[Unit]\n");
+        systemd.AddUnit("membershipd.service", "[Unit]\nPartOf=all.target\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\nExecStop=/bin/sh -c 'while test ! -e /run/done; do sleep 0.1; done'\n");
+        Assert.Equal(0, systemd.Systemctl("start", "all.target", "membershipd").Code);
+        await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
+        await using var daemon = await keeper.ConnectDaemonAsync();
         await daemon.StartAsync(Db.Name, 1, Db.Settings, type: Db.Type);
-        await daemon.RunsAsync(1);
-        await daemon.LookAsync(1);
-        await Eventually.HoldsAsync("systemd load the drop-in", Deadline, () => systemd.Say("show", "--property=Before", "db").Output.Contains("membershipd.service", StringComparison.Ordinal), () => keeper.Log);
+        await daemon.WaitForRunningAsync(1);
+        await daemon.ScanAsync(1);
+        await Eventually.HoldsAsync("systemd load the drop-in", Deadline, () => systemd.Systemctl("show", "--property=Before", "db").Output.Contains("membershipd.service", StringComparison.Ordinal), () => keeper.Log);
 
-        Assert.Equal(0, systemd.Say("stop", "--no-block", "all.target").Code);
-        await Eventually.HoldsAsync("the daemon's unit begin to stop", Deadline, () => systemd.Say("is-active", "membershipd").Output.Trim() == "deactivating");
-        Assert.Equal("active", systemd.Say("is-active", "db").Output.Trim());
+        Assert.Equal(0, systemd.Systemctl("stop", "--no-block", "all.target").Code);
+        await Eventually.HoldsAsync("the daemon's unit begin to stop", Deadline, () => systemd.Systemctl("is-active", "membershipd").Output.Trim() == "deactivating");
+        Assert.Equal("active", systemd.Systemctl("is-active", "db").Output.Trim());
 
         await daemon.StopAsync("db", 1);
-        Assert.False((await daemon.StoppedAsync(1)).Failed);
-        Command.Run(systemd.Through[0], [.. systemd.Through[1..], "touch", "/run/done"]);
+        Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
+        Command.Run(systemd.WrapperCommand[0], [.. systemd.WrapperCommand[1..], "touch", "/run/done"]);
     }
 }

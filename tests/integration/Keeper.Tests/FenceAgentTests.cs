@@ -5,7 +5,7 @@ namespace Membership.Keeper.Tests;
 /// <summary>Tests the input that the keeper passes to a fence agent, and how it reports the agent's output.</summary>
 public class FenceAgentTests
 {
-    private const string Warning = """
+    private const string PrintPythonWarning = """
         echo "/usr/sbin/fence_ipmilan:5: DeprecationWarning: 'pipes' is deprecated" >&2
         echo "  from pipes import quote" >&2
         """;
@@ -13,10 +13,10 @@ public class FenceAgentTests
     [Fact]
     public async Task Secrets_from_files_reach_the_agent_and_all_secrets_are_masked()
     {
-        await using var keeper = await KeeperRun.StartAsync();
-        var file = await keeper.WriteAsync("secret", "it's-private\n");
+        await using var keeper = await KeeperHarness.StartAsync();
+        var file = await keeper.WriteExecutableAsync("secret", "it's-private\n");
         File.SetUnixFileMode(file, UnixFileMode.UserRead);
-        var agent = await AgentAsync(keeper, $"""
+        var agent = await WriteAgentAsync(keeper, $"""
             tee {keeper.Directory}/input | tr '\n' ' '
             cat <<'END'
             -c 'it'\''s-private' -X 'it'"'"'s-private' ?c=it%27s-private
@@ -24,7 +24,7 @@ public class FenceAgentTests
             exit 1
             """);
 
-        var answer = await RunAsync(keeper, PowerAction.Status, Device(agent, ("hexadecimal_kg", "s-pri"), ("username", "ha")) with
+        var result = await RunAsync(keeper, PowerAction.Status, Device(agent, ("hexadecimal_kg", "s-pri"), ("username", "ha")) with
         {
             SecretFiles = new Dictionary<string, string> { ["community"] = file },
             SecretParameters = ["hexadecimal_kg"],
@@ -33,7 +33,7 @@ public class FenceAgentTests
         Assert.Contains("community=it's-private", await File.ReadAllLinesAsync($"{keeper.Directory}/input"));
         Assert.EndsWith(
             "printed: hexadecimal_kg=(secret) username=ha community=(secret) action=status -c '(secret)' -X '(secret)' ?c=(secret)",
-            answer.Reason, StringComparison.Ordinal);
+            result.Reason, StringComparison.Ordinal);
         Assert.DoesNotContain("private", keeper.Log, StringComparison.Ordinal);
     }
 
@@ -44,73 +44,73 @@ public class FenceAgentTests
         "did not print the required line \"Status: OFF\": the status query exited with code 2")]
     [InlineData("exit 0", PowerState.On, "did not print \"Status: ON\": fencing will fail unless it prints \"Status: OFF\" with exit code 2")]
     [InlineData("echo Status: OFF", PowerState.On, "but printed \"Status: OFF\": power off must be reported with exit code 2")]
-    [InlineData($"echo Connection refused\n{Warning}\nexit 1", PowerState.Unknown, "exited with code 1 and printed: Connection refused")]
-    public async Task The_answer_names_what_the_agent_did_wrong(string script, PowerState state, string ending)
+    [InlineData($"echo Connection refused\n{PrintPythonWarning}\nexit 1", PowerState.Unknown, "exited with code 1 and printed: Connection refused")]
+    public async Task Fence_result_explains_how_the_agent_exit_code_and_output_were_interpreted(string script, PowerState state, string ending)
     {
-        await using var keeper = await KeeperRun.StartAsync();
+        await using var keeper = await KeeperHarness.StartAsync();
         // Masking a secret whose value is "OFF" must not hide the status line from the keeper.
         string[] secrets = state == PowerState.Off ? ["community"] : [];
-        var device = Device(await AgentAsync(keeper, script), ("community", "OFF")) with { SecretParameters = secrets };
+        var device = Device(await WriteAgentAsync(keeper, script), ("community", "OFF")) with { SecretParameters = secrets };
 
-        var answer = await RunAsync(keeper, PowerAction.Status, device);
+        var result = await RunAsync(keeper, PowerAction.Status, device);
 
-        Assert.Equal(state, answer.State);
-        Assert.EndsWith(ending, answer.Reason, StringComparison.Ordinal);
+        Assert.Equal(state, result.State);
+        Assert.EndsWith(ending, result.Reason, StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData("lanplus", "increase it or set cipher: 3 or 17)")]
     [InlineData("cipher", "increase it)")]
-    public async Task A_timeout_names_its_remedies_and_quotes_no_python_warning(string parameter, string remedy)
+    public async Task Agent_timeout_message_suggests_remedies_and_omits_python_warnings(string parameter, string remedy)
     {
-        await using var keeper = await KeeperRun.StartAsync();
-        var agent = await AgentAsync(keeper, $"{Warning}\nexec sleep 1000", "fence_ipmilan");
+        await using var keeper = await KeeperHarness.StartAsync();
+        var agent = await WriteAgentAsync(keeper, $"{PrintPythonWarning}\nexec sleep 1000", "fence_ipmilan");
 
-        var answer = await RunAsync(keeper, PowerAction.Status, Device(agent, (parameter, "1")) with { TimeoutMs = 1000 });
+        var result = await RunAsync(keeper, PowerAction.Status, Device(agent, (parameter, "1")) with { TimeoutMs = 1000 });
 
-        Assert.EndsWith($"timed out (off_within is 1s; if the device is just slow, {remedy}", answer.Reason, StringComparison.Ordinal);
+        Assert.EndsWith($"timed out (off_within is 1s; if the device is just slow, {remedy}", result.Reason, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_parameter_that_falsifies_the_status_is_passed_to_off_only()
+    public async Task Parameter_that_would_falsify_the_status_is_passed_only_to_the_off_action()
     {
-        await using var keeper = await KeeperRun.StartAsync();
-        var agent = await AgentAsync(keeper, $"""
+        await using var keeper = await KeeperHarness.StartAsync();
+        var agent = await WriteAgentAsync(keeper, $"""
             tee -a {keeper.Directory}/input | grep -q network-fencing && echo Status: OFF && exit 2
             echo Status: ON
             """);
 
-        var answer = await RunAsync(
+        var result = await RunAsync(
             keeper, PowerAction.Off, Device(agent, ("network-fencing", "1")) with { NotForStatus = ["network-fencing"] });
 
-        Assert.Equal(PowerState.On, answer.State);
+        Assert.Equal(PowerState.On, result.State);
         Assert.Equal(
             ["action=status", "network-fencing=1", "action=off", "action=status"], await File.ReadAllLinesAsync($"{keeper.Directory}/input"));
     }
 
     [Fact]
-    public async Task A_refused_device_is_never_run_and_proves_nothing()
+    public async Task Agent_of_a_rejected_fence_device_is_not_run_and_the_power_state_is_unknown()
     {
-        await using var keeper = await KeeperRun.StartAsync();
-        var agent = await AgentAsync(keeper, $"touch {keeper.Directory}/ran; echo Status: OFF; exit 2");
+        await using var keeper = await KeeperHarness.StartAsync();
+        var agent = await WriteAgentAsync(keeper, $"touch {keeper.Directory}/ran; echo Status: OFF; exit 2");
 
-        var answer = await RunAsync(keeper, PowerAction.Off, Device(agent) with { Refusal = "it is shared" });
+        var result = await RunAsync(keeper, PowerAction.Off, Device(agent) with { Refusal = "it is shared" });
 
-        Assert.Equal((PowerState.Unknown, "agent cannot be queried: it is shared"), (answer.State, answer.Reason));
+        Assert.Equal((PowerState.Unknown, "agent cannot be queried: it is shared"), (result.State, result.Reason));
         Assert.False(File.Exists($"{keeper.Directory}/ran"));
     }
 
-    private static Task<string> AgentAsync(KeeperRun keeper, string script, string name = "agent") =>
-        keeper.WriteAsync(name, $"#!/bin/sh\n{script}\n");
+    private static Task<string> WriteAgentAsync(KeeperHarness keeper, string script, string name = "agent") =>
+        keeper.WriteExecutableAsync(name, $"#!/bin/sh\n{script}\n");
 
     private static FenceDeviceSpec Device(string agent, params (string Name, string Value)[] parameters) =>
         new(agent, parameters.ToDictionary(static each => each.Name, static each => each.Value), null, 20_000);
 
-    private static async Task<KeeperEvent.FenceResult> RunAsync(KeeperRun keeper, PowerAction action, FenceDeviceSpec device)
+    private static async Task<KeeperEvent.FenceResult> RunAsync(KeeperHarness keeper, PowerAction action, FenceDeviceSpec device)
     {
-        await using var daemon = await keeper.GreetAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
         var command = new KeeperCommand.Fence(1, "n2", action, [[device]], LeasePage.Now + 60_000_000_000);
-        Assert.True(await daemon.Link.SendAsync(command, CancellationToken.None));
-        return await daemon.SeeAsync<KeeperEvent.FenceResult>();
+        Assert.True(await daemon.Connection.SendAsync(command, CancellationToken.None));
+        return await daemon.WaitForEventAsync<KeeperEvent.FenceResult>();
     }
 }

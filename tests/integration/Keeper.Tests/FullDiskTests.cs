@@ -7,58 +7,58 @@ namespace Membership.Keeper.Tests;
 public class FullDiskTests
 {
     private const string Size = "256k";
-    private const string PrintsOn = "trap 'exit 0' TERM; while :; do echo \"line $((i = i + 1))\"; sleep 0.01; done";
+    private const string PrintForever = "trap 'exit 0' TERM; while :; do echo \"line $((i = i + 1))\"; sleep 0.01; done";
 
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
 
     [NetworkTheory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task What_runs_goes_on_and_a_start_is_refused_until_there_is_room_again(bool withNextKeeper)
+    public async Task On_a_full_disk_resources_keep_running_and_starts_fail_until_space_is_freed(bool restartKeeper)
     {
-        await using var keeper = await KeeperRun.StartAsync(size: Size);
-        await using var daemon = await keeper.GreetAsync();
-        await daemon.StartScriptAsync("web", 1, PrintsOn);
-        await daemon.RunsAsync(1);
+        await using var keeper = await KeeperHarness.StartAsync(tmpfsSize: Size);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        await daemon.StartShellProcessAsync("web", 1, PrintForever);
+        await daemon.WaitForRunningAsync(1);
 
-        Fill(keeper);
-        await daemon.StartScriptAsync("other", 2, PrintsOn);
-        var refused = await daemon.StoppedAsync(2);
-        if (withNextKeeper)
+        FillDisk(keeper);
+        await daemon.StartShellProcessAsync("other", 2, PrintForever);
+        var refused = await daemon.WaitForStoppedAsync(2);
+        if (restartKeeper)
         {
             await keeper.KillKeeperAsync();
             await keeper.StartKeeperAsync();
         }
 
-        await using var later = await keeper.GreetAsync();
-        var held = (await later.SeeAsync<KeeperEvent.Inventory>()).Resources;
-        File.Delete(Filler(keeper));
-        await later.StartScriptAsync("other", 3, PrintsOn);
-        await later.RunsAsync(3);
-        await later.StopAsync("web", 1);
-        await later.StoppedAsync(1);
+        await using var nextDaemon = await keeper.ConnectDaemonAsync();
+        var held = (await nextDaemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources;
+        File.Delete(GetFillerPath(keeper));
+        await nextDaemon.StartShellProcessAsync("other", 3, PrintForever);
+        await nextDaemon.WaitForRunningAsync(3);
+        await nextDaemon.StopAsync("web", 1);
+        await nextDaemon.WaitForStoppedAsync(1);
 
         Assert.Contains("No space left", refused.Reason, StringComparison.Ordinal);
         Assert.Contains(held, resource => resource is { Hold: 1, State: HeldState.Running });
     }
 
     [NetworkFact]
-    public async Task A_program_that_prints_is_not_held_up()
+    public async Task Process_is_not_blocked_when_its_output_exceeds_the_free_disk_space()
     {
-        await using var keeper = await KeeperRun.StartAsync(size: Size);
-        await using var daemon = await keeper.GreetAsync();
-        Fill(keeper);
-        File.Delete(Filler(keeper));
+        await using var keeper = await KeeperHarness.StartAsync(tmpfsSize: Size);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        FillDisk(keeper);
+        File.Delete(GetFillerPath(keeper));
         var done = Path.GetTempFileName();
 
-        await daemon.StartScriptAsync("loud", 1, $"head -c 3000000 /dev/zero | tr '\\\\0' 'a' | fold -w 99; echo done > {done}; exec sleep 1000");
+        await daemon.StartShellProcessAsync("loud", 1, $"head -c 3000000 /dev/zero | tr '\\\\0' 'a' | fold -w 99; echo done > {done}; exec sleep 1000");
 
         await Eventually.HoldsAsync("the process finish printing", Deadline, () => new FileInfo(done).Length > 0);
         File.Delete(done);
     }
 
     [NetworkFact]
-    public void A_lease_page_without_room_on_the_disk_is_refused()
+    public void Creating_the_lease_page_on_a_full_disk_throws()
     {
         var folder = Directory.CreateTempSubdirectory("keeper").FullName;
         Command.Run("mount", "-t", "tmpfs", "-o", "size=4k", "tmpfs", folder);
@@ -75,15 +75,15 @@ public class FullDiskTests
         }
     }
 
-    private static string Filler(KeeperRun keeper) => Path.Combine(keeper.Directory, "filler");
+    private static string GetFillerPath(KeeperHarness keeper) => Path.Combine(keeper.Directory, "filler");
 
-    private static void Fill(KeeperRun keeper)
+    private static void FillDisk(KeeperHarness keeper)
     {
-        using var filler = File.Create(Filler(keeper), bufferSize: 0);
-        var refused = Record.Exception(WriteOn);
+        using var filler = File.Create(GetFillerPath(keeper), bufferSize: 0);
+        var refused = Record.Exception(WriteUntilFull);
         Assert.IsType<IOException>(refused);
 
-        void WriteOn()
+        void WriteUntilFull()
         {
             while (true) filler.Write(new byte[4096]);
         }

@@ -8,58 +8,58 @@ public class HookTests
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
 
     [Fact]
-    public async Task It_is_told_of_start_and_stop_and_of_the_end_of_the_lease()
+    public async Task Hook_commands_run_on_start_on_stop_and_on_lease_expiry()
     {
-        await using var keeper = await KeeperRun.StartAsync();
-        await using var daemon = await keeper.GreetAsync();
-        var told = Path.Combine(keeper.Directory, "told");
-        string Settings(string name) => $$"""{"environment":{"WHO":"is"},"started":["/bin/sh","-c","echo {{name}} $WHO master >>{{told}}"],"stopped":["/bin/sh","-c","echo {{name}} backup >>{{told}}"]}""";
+        await using var keeper = await KeeperHarness.StartAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        var hookLog = Path.Combine(keeper.Directory, "told");
+        string Settings(string name) => $$"""{"environment":{"WHO":"is"},"started":["/bin/sh","-c","echo {{name}} $WHO master >>{{hookLog}}"],"stopped":["/bin/sh","-c","echo {{name}} backup >>{{hookLog}}"]}""";
 
         await daemon.StartAsync("one", 1, Settings("one"), type: "hook");
-        await daemon.RunsAsync(1);
+        await daemon.WaitForRunningAsync(1);
         await daemon.StopAsync("one", 1);
-        Assert.False((await daemon.StoppedAsync(1)).Failed);
+        Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
         await daemon.StartAsync("two", 2, Settings("two"), type: "hook");
-        await daemon.RunsAsync(2);
-        keeper.Grant(TimeSpan.Zero);
-        await daemon.StoppedAsync(2);
+        await daemon.WaitForRunningAsync(2);
+        keeper.GrantLease(TimeSpan.Zero);
+        await daemon.WaitForStoppedAsync(2);
 
-        await Eventually.HoldsAsync("the last hook run", Deadline, () => File.ReadAllLines(told).Length == 4);
-        Assert.Equal(["one is master", "one backup", "two is master", "two backup"], File.ReadAllLines(told));
+        await Eventually.HoldsAsync("the last hook run", Deadline, () => File.ReadAllLines(hookLog).Length == 4);
+        Assert.Equal(["one is master", "one backup", "two is master", "two backup"], File.ReadAllLines(hookLog));
     }
 
     [Fact]
-    public async Task A_word_that_a_killed_keeper_waited_for_does_not_come_after_the_last_one()
+    public async Task Started_hook_left_by_a_killed_keeper_cannot_finish_after_the_stopped_hook()
     {
-        await using var keeper = await KeeperRun.StartAsync();
-        var told = Path.Combine(keeper.Directory, "told");
-        await using (var daemon = await keeper.GreetAsync())
+        await using var keeper = await KeeperHarness.StartAsync();
+        var hookLog = Path.Combine(keeper.Directory, "told");
+        await using (var daemon = await keeper.ConnectDaemonAsync())
         {
-            await daemon.StartAsync("web", 1, $$"""{"started":["/bin/sh","-c","echo begins >>{{told}}; while [ ! -e {{told}}.go ]; do sleep 0.01; done; echo master >>{{told}}"],"stopped":["/bin/sh","-c","echo backup >>{{told}}"]}""", type: "hook");
-            await Eventually.HoldsAsync("the started hook begin", Deadline, () => File.Exists(told));
+            await daemon.StartAsync("web", 1, $$"""{"started":["/bin/sh","-c","echo begins >>{{hookLog}}; while [ ! -e {{hookLog}}.go ]; do sleep 0.01; done; echo master >>{{hookLog}}"],"stopped":["/bin/sh","-c","echo backup >>{{hookLog}}"]}""", type: "hook");
+            await Eventually.HoldsAsync("the started hook begin", Deadline, () => File.Exists(hookLog));
         }
 
         await keeper.KillKeeperAsync();
         await keeper.StartKeeperAsync();
-        await using var next = await keeper.GreetAsync();
-        await next.StopAsync("web", 1);
-        await next.StoppedAsync(1);
-        Assert.Empty(keeper.Marked());
+        await using var nextDaemon = await keeper.ConnectDaemonAsync();
+        await nextDaemon.StopAsync("web", 1);
+        await nextDaemon.WaitForStoppedAsync(1);
+        Assert.Empty(keeper.ListResourceProcesses());
 
-        Assert.Equal(["begins", "backup"], File.ReadAllLines(told));
+        Assert.Equal(["begins", "backup"], File.ReadAllLines(hookLog));
     }
 
     [Fact]
-    public async Task One_that_fails_changes_nothing_but_the_log()
+    public async Task Failing_hook_command_is_logged_and_does_not_fail_the_resource()
     {
-        await using var keeper = await KeeperRun.StartAsync();
-        await using var daemon = await keeper.GreetAsync();
+        await using var keeper = await KeeperHarness.StartAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
 
         await daemon.StartAsync("web", 1, """{"started":["/bin/sh","-c","echo no mail today; exit 3"],"stopped":["/nonexistent"]}""", type: "hook");
-        await daemon.RunsAsync(1);
+        await daemon.WaitForRunningAsync(1);
         await daemon.StopAsync("web", 1);
 
-        Assert.False((await daemon.StoppedAsync(1)).Failed);
+        Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
         Assert.Contains("/bin/sh exited with code 3; last output: no mail today", keeper.Log, StringComparison.Ordinal);
         Assert.Contains("cannot start /nonexistent", keeper.Log, StringComparison.Ordinal);
     }

@@ -12,115 +12,115 @@ public class LeaseTests
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
 
     [Fact]
-    public async Task When_the_lease_ends_under_a_silent_daemon_everything_is_killed_and_stays_so()
+    public async Task Lease_expiry_kills_all_resources_without_the_daemon_and_renewal_does_not_restart_them()
     {
-        await using var keeper = await KeeperRun.StartAsync();
-        await using var daemon = await keeper.GreetAsync();
-        await daemon.StartScriptAsync("one", 1, IgnoresTerm, stopTimeoutMs: 60_000);
-        await daemon.StartScriptAsync("two", 2, IgnoresTerm, stopTimeoutMs: 60_000);
-        await daemon.RunsAsync(1);
-        await daemon.RunsAsync(2);
+        await using var keeper = await KeeperHarness.StartAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        await daemon.StartShellProcessAsync("one", 1, IgnoresTerm, stopTimeoutMs: 60_000);
+        await daemon.StartShellProcessAsync("two", 2, IgnoresTerm, stopTimeoutMs: 60_000);
+        await daemon.WaitForRunningAsync(1);
+        await daemon.WaitForRunningAsync(2);
 
-        keeper.Grant(TimeSpan.FromMilliseconds(500));
-        var granted = Stopwatch.StartNew();
-        var stopped = await daemon.StoppedAsync(1);
-        await daemon.StoppedAsync(2);
+        keeper.GrantLease(TimeSpan.FromMilliseconds(500));
+        var sinceGrant = Stopwatch.StartNew();
+        var stopped = await daemon.WaitForStoppedAsync(1);
+        await daemon.WaitForStoppedAsync(2);
 
         Assert.True(stopped is { Failed: true, LeaseEnded: true });
-        Assert.True(granted.ElapsedMilliseconds >= 499);
-        Assert.Empty(keeper.Marked());
+        Assert.True(sinceGrant.ElapsedMilliseconds >= 499);
+        Assert.Empty(keeper.ListResourceProcesses());
 
-        keeper.Grant(TimeSpan.FromMinutes(1));
-        await daemon.StartScriptAsync("one", 1, IgnoresTerm);
-        await Eventually.HoldsAsync("the repeated old start be rejected", Deadline, () => daemon.Told.OfType<KeeperEvent.Stopped>().Count(told => told.Hold == 1) == 2);
-        await daemon.StartScriptAsync("one", 3, IgnoresTerm);
-        await daemon.RunsAsync(3);
+        keeper.GrantLease(TimeSpan.FromMinutes(1));
+        await daemon.StartShellProcessAsync("one", 1, IgnoresTerm);
+        await Eventually.HoldsAsync("the repeated old start be rejected", Deadline, () => daemon.Events.OfType<KeeperEvent.Stopped>().Count(keeperEvent => keeperEvent.Hold == 1) == 2);
+        await daemon.StartShellProcessAsync("one", 3, IgnoresTerm);
+        await daemon.WaitForRunningAsync(3);
 
-        Assert.Single(daemon.Told.OfType<KeeperEvent.Running>(), told => told.Hold == 1);
+        Assert.Single(daemon.Events.OfType<KeeperEvent.Running>(), keeperEvent => keeperEvent.Hold == 1);
     }
 
     [Fact]
-    public async Task While_the_lease_is_renewed_everything_goes_on_also_without_a_connection()
+    public async Task Resources_keep_running_without_a_daemon_connection_while_the_lease_is_renewed()
     {
-        await using var keeper = await KeeperRun.StartAsync();
-        var daemon = await keeper.GreetAsync();
-        await daemon.StartScriptAsync("web", 1, IgnoresTerm);
-        await daemon.RunsAsync(1);
+        await using var keeper = await KeeperHarness.StartAsync();
+        var daemon = await keeper.ConnectDaemonAsync();
+        await daemon.StartShellProcessAsync("web", 1, IgnoresTerm);
+        await daemon.WaitForRunningAsync(1);
         await daemon.DisposeAsync();
-        var processes = keeper.Marked().Count;
+        var processes = keeper.ListResourceProcesses().Count;
 
-        var renewed = Stopwatch.StartNew();
-        while (renewed.ElapsedMilliseconds < 2_000)
+        var renewalTime = Stopwatch.StartNew();
+        while (renewalTime.ElapsedMilliseconds < 2_000)
         {
-            keeper.Grant(TimeSpan.FromMilliseconds(700));
+            keeper.GrantLease(TimeSpan.FromMilliseconds(700));
             await Task.Delay(50);
         }
 
-        keeper.Grant(TimeSpan.FromMinutes(1));
-        await using var later = await keeper.GreetAsync();
+        keeper.GrantLease(TimeSpan.FromMinutes(1));
+        await using var nextDaemon = await keeper.ConnectDaemonAsync();
 
-        Assert.Equal(HeldState.Running, Assert.Single((await later.SeeAsync<KeeperEvent.Inventory>()).Resources).State);
+        Assert.Equal(HeldState.Running, Assert.Single((await nextDaemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources).State);
         Assert.InRange(processes, 1, 5);
     }
 
     [Fact]
-    public async Task A_start_after_the_end_is_refused()
+    public async Task Start_after_lease_expiry_is_rejected()
     {
-        await using var keeper = await KeeperRun.StartAsync();
-        await using var daemon = await keeper.GreetAsync();
+        await using var keeper = await KeeperHarness.StartAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
         keeper.Lease.Write(0);
 
-        await daemon.StartScriptAsync("web", 1, IgnoresTerm);
+        await daemon.StartShellProcessAsync("web", 1, IgnoresTerm);
 
-        Assert.True(await daemon.StoppedAsync(1) is { Failed: true, LeaseEnded: true });
-        Assert.Empty(keeper.Marked());
+        Assert.True(await daemon.WaitForStoppedAsync(1) is { Failed: true, LeaseEnded: true });
+        Assert.Empty(keeper.ListResourceProcesses());
     }
 
     [Fact]
-    public async Task A_start_that_is_read_after_the_lease_by_which_it_was_given_is_refused_though_there_is_another_one()
+    public async Task Start_issued_under_an_expired_lease_is_rejected_even_if_a_new_lease_is_valid()
     {
-        await using var keeper = await KeeperRun.StartAsync();
-        await using var daemon = await keeper.GreetAsync();
+        await using var keeper = await KeeperHarness.StartAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
 
-        await daemon.Link.SendAsync(new KeeperCommand.Start("web", 1, "process", """{"command":["/bin/sleep","1000"]}""", 1000, keeper.Lease.ExpiryCount - 1), CancellationToken.None);
+        await daemon.Connection.SendAsync(new KeeperCommand.Start("web", 1, "process", """{"command":["/bin/sleep","1000"]}""", 1000, keeper.Lease.ExpiryCount - 1), CancellationToken.None);
 
-        Assert.True(await daemon.StoppedAsync(1) is { Failed: true, LeaseEnded: true });
-        Assert.Empty(keeper.Marked());
+        Assert.True(await daemon.WaitForStoppedAsync(1) is { Failed: true, LeaseEnded: true });
+        Assert.Empty(keeper.ListResourceProcesses());
     }
 
     [Fact]
-    public async Task A_lease_that_was_over_while_the_keeper_slept_has_ended_although_it_was_renewed()
+    public async Task Brief_lease_expiry_stops_resources_even_if_renewed_before_the_keeper_notices()
     {
-        await using var keeper = await KeeperRun.StartAsync();
-        await using var daemon = await keeper.GreetAsync();
-        await daemon.StartScriptAsync("web", 1, IgnoresTerm);
-        await daemon.RunsAsync(1);
+        await using var keeper = await KeeperHarness.StartAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        await daemon.StartShellProcessAsync("web", 1, IgnoresTerm);
+        await daemon.WaitForRunningAsync(1);
 
         keeper.Lease.Write(0);
-        keeper.Grant(TimeSpan.FromMinutes(1));
+        keeper.GrantLease(TimeSpan.FromMinutes(1));
 
-        Assert.True((await daemon.StoppedAsync(1)).LeaseEnded);
+        Assert.True((await daemon.WaitForStoppedAsync(1)).LeaseEnded);
     }
 
     [Fact]
-    public async Task A_stop_that_takes_its_time_is_cut_short_by_the_end()
+    public async Task Lease_expiry_cuts_a_slow_stop_short()
     {
-        await using var keeper = await KeeperRun.StartAsync();
-        await using var daemon = await keeper.GreetAsync();
-        await daemon.StartScriptAsync("web", 1, IgnoresTerm, stopTimeoutMs: 600_000);
-        await daemon.RunsAsync(1);
+        await using var keeper = await KeeperHarness.StartAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        await daemon.StartShellProcessAsync("web", 1, IgnoresTerm, stopTimeoutMs: 600_000);
+        await daemon.WaitForRunningAsync(1);
         await daemon.StopAsync("web", 1);
 
-        keeper.Grant(TimeSpan.FromMilliseconds(300));
+        keeper.GrantLease(TimeSpan.FromMilliseconds(300));
 
-        Assert.False((await daemon.StoppedAsync(1)).Failed);
-        Assert.Empty(keeper.Marked());
+        Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
+        Assert.Empty(keeper.ListResourceProcesses());
     }
 
     [Fact]
-    public void What_the_lease_has_ended_is_not_left_to_the_next_keeper_as_something_that_runs()
+    public void State_file_does_not_let_the_next_keeper_adopt_a_resource_whose_lease_expired()
     {
-        static (HoldRecord, long) Held(HeldState state, long breaks) => (new HoldRecord("web", 1, "process", "{}", 1000, state, Trace: null), breaks);
+        static (HoldRecord, long) Held(HeldState state, long expiryCount) => (new HoldRecord("web", 1, "process", "{}", 1000, state, Trace: null), expiryCount);
 
         Assert.Equal(1, HoldFile.Create([Held(HeldState.Running, 1), Held(HeldState.Starting, 2)], handledExpiries: 2).Breaks);
         Assert.Equal(2, HoldFile.Create([Held(HeldState.Stopping, 1), Held(HeldState.Running, 2)], handledExpiries: 2).Breaks);   // a stopping resource is stopped in any case
@@ -128,44 +128,44 @@ public class LeaseTests
     }
 
     [Fact]
-    public void A_page_keeps_its_value_and_counts_renewals_that_came_too_late()
+    public void Lease_page_keeps_its_value_when_reopened_and_counts_late_renewals()
     {
         var path = Path.GetTempFileName();
-        using var written = LeasePage.Create(path);
-        using var read = LeasePage.Open(path);
+        using var writer = LeasePage.Create(path);
+        using var reader = LeasePage.Open(path);
 
-        written.Write(LeasePage.Now + 60_000_000_000);
-        var first = read.ExpiryCount;
-        written.Write(LeasePage.Now + 70_000_000_000);
-        using var again = LeasePage.Create(path);
+        writer.Write(LeasePage.Now + 60_000_000_000);
+        var first = reader.ExpiryCount;
+        writer.Write(LeasePage.Now + 70_000_000_000);
+        using var reopened = LeasePage.Create(path);
 
         Assert.Equal(1, first);
-        Assert.Equal(1, read.ExpiryCount);
-        Assert.Equal(written.Read(), read.Read());
-        Assert.Equal(written.Read(), again.Read());
+        Assert.Equal(1, reader.ExpiryCount);
+        Assert.Equal(writer.Read(), reader.Read());
+        Assert.Equal(writer.Read(), reopened.Read());
         File.Delete(path);
     }
 
     [Fact]
-    public void A_new_end_counts_when_its_writer_has_seen_that_it_came_in_time()
+    public void Lease_renewal_takes_effect_only_after_the_writer_confirms_that_it_was_in_time()
     {
         var path = Path.GetTempFileName();
         using var page = LeasePage.Create(path);
         page.Write(LeasePage.Now + 60_000_000_000);
-        var earlier = LeasePage.Now - 1;
+        var previousExpiry = LeasePage.Now - 1;
 
         // Simulates a writer that froze in the middle of a renewal: the page holds the new expiry, the previous expiry and the "unconfirmed" flag.
         using (var file = new FileStream(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
         {
             file.Position = 32;
-            file.Write(BitConverter.GetBytes(earlier));
+            file.Write(BitConverter.GetBytes(previousExpiry));
             file.Write(BitConverter.GetBytes(1L));
         }
 
-        Assert.Equal(earlier, page.Read());
-        var breaks = page.ExpiryCount;
+        Assert.Equal(previousExpiry, page.Read());
+        var expiryCount = page.ExpiryCount;
         page.Write(LeasePage.Now + 60_000_000_000);
-        Assert.Equal(breaks + 1, page.ExpiryCount);
+        Assert.Equal(expiryCount + 1, page.ExpiryCount);
         Assert.True(page.Read() > LeasePage.Now);
         File.Delete(path);
     }

@@ -8,7 +8,7 @@ namespace Membership.Keeper.Tests;
 /// <remarks>Systemd moves every process in its cgroup into a child cgroup. This instance therefore gets its own cgroup and sees no other hierarchy. Otherwise it would move every process on the host, including the tests.</remarks>
 internal sealed class PrivateSystemd : IDisposable
 {
-    private const string Begin = """
+    private const string StartScript = """
         umount --lazy /sys/fs/cgroup && mount -t cgroup2 cgroup2 /sys/fs/cgroup && echo $$ >"/sys/fs/cgroup/$0/cgroup.procs" || exit
         mount -t tmpfs tmpfs /etc/init.d && mount -t tmpfs tmpfs /run && mkdir -p /run/manager/systemd/user /run/systemd/system && chmod 700 /run/manager
         ln -s /run/manager/systemd/private /run/systemd/private
@@ -20,29 +20,29 @@ internal sealed class PrivateSystemd : IDisposable
     private readonly ControlGroup _group = ControlGroup.TryCreate("systemd-of-a-test-", (ulong)Stopwatch.GetTimestamp()) ?? throw new InvalidOperationException("systemd needs a cgroup (v2), but none can be created on this host");
     private readonly Process _manager;
 
-    private PrivateSystemd() => _manager = Process.Start("unshare", ["--mount", "sh", "-c", Begin, _group.Name]);
+    private PrivateSystemd() => _manager = Process.Start("unshare", ["--mount", "sh", "-c", StartScript, _group.Name]);
 
     /// <summary>A wrapper command that execs another command in this systemd's mount namespace.</summary>
-    public string[] Through => ["nsenter", $"--mount=/proc/{_manager.Id}/ns/mnt"];
+    public string[] WrapperCommand => ["nsenter", $"--mount=/proc/{_manager.Id}/ns/mnt"];
 
     /// <summary>Starts systemd, waits until it responds and installs one unit.</summary>
     public static async Task<PrivateSystemd> StartAsync(string unit, string text)
     {
         var systemd = new PrivateSystemd();
-        await Eventually.HoldsAsync("systemd respond", Deadline, () => systemd.Say("list-units").Code == 0);
-        systemd.Describe(unit, text);
+        await Eventually.HoldsAsync("systemd respond", Deadline, () => systemd.Systemctl("list-units").Code == 0);
+        systemd.AddUnit(unit, text);
         return systemd;
     }
 
     /// <summary>Installs a unit file and reloads systemd.</summary>
-    public void Describe(string unit, string text)
+    public void AddUnit(string unit, string text)
     {
         File.WriteAllText($"/proc/{_manager.Id}/root/run/manager/systemd/user/{unit}", text);
-        Assert.Equal(0, Say("daemon-reload").Code);
+        Assert.Equal(0, Systemctl("daemon-reload").Code);
     }
 
     /// <summary>Writes a script into this instance's private <c>/etc/init.d</c>.</summary>
-    public void Write(string script, string text)
+    public void WriteInitScript(string script, string text)
     {
         var path = $"/proc/{_manager.Id}/root/etc/init.d/{script}";
         File.WriteAllText(path, text);
@@ -50,7 +50,7 @@ internal sealed class PrivateSystemd : IDisposable
     }
 
     /// <summary>Runs <c>systemctl</c> against this instance.</summary>
-    public (int Code, string Output, string Error) Say(params string[] words) => Command.Execute(Through[0], [.. Through[1..], "systemctl", .. words]);
+    public (int Code, string Output, string Error) Systemctl(params string[] arguments) => Command.Execute(WrapperCommand[0], [.. WrapperCommand[1..], "systemctl", .. arguments]);
 
     /// <summary>Stops this systemd instance and its units.</summary>
     public void Dispose()

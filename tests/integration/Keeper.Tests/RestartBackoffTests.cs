@@ -6,34 +6,34 @@ public sealed class RestartBackoffTests
     private readonly ManualTime _time = new();
 
     [Fact]
-    public void The_pause_doubles_to_two_seconds_and_stays_there_far_beyond_the_largest_restart_limit()
+    public void Backoff_doubles_up_to_two_seconds_and_stays_there_after_any_number_of_failures()
     {
         var backoff = new RestartBackoff(_time);
-        List<double> pauses = [];
+        List<double> delays = [];
 
         for (var failure = 0; failure < 100_000; failure++)
         {
             backoff.RecordFailure("app");
-            pauses.Add(backoff.GetDelay("app").TotalMilliseconds);
+            delays.Add(backoff.GetDelay("app").TotalMilliseconds);
             _time.Now += backoff.GetDelay("app");
         }
 
-        Assert.Equal([0, 250, 500, 1000, 2000], pauses.Take(5));
-        Assert.Equal([2000], pauses.Skip(5).Distinct());
+        Assert.Equal([0, 250, 500, 1000, 2000], delays.Take(5));
+        Assert.Equal([2000], delays.Skip(5).Distinct());
     }
 
     [Fact]
-    public void Failures_ten_seconds_apart_are_unrelated()
+    public void Backoff_resets_after_ten_seconds_without_a_failure()
     {
         var backoff = new RestartBackoff(_time);
         backoff.RecordFailure("app");
         backoff.RecordFailure("app");
 
         _time.Now += TimeSpan.FromSeconds(10);
-        var afterRest = backoff.GetDelay("app");
+        var afterQuietPeriod = backoff.GetDelay("app");
         backoff.RecordFailure("app");
 
-        Assert.Equal((TimeSpan.Zero, TimeSpan.Zero), (afterRest, backoff.GetDelay("app")));
+        Assert.Equal((TimeSpan.Zero, TimeSpan.Zero), (afterQuietPeriod, backoff.GetDelay("app")));
     }
 
     private sealed class ManualTime : TimeProvider

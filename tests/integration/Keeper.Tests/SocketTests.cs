@@ -18,26 +18,26 @@ public class SocketTests
     [InlineData("""{"message":"start","name":"web"}""")]
     [InlineData("""{"message":"start","name":"web","hold":1,"type":"process","settings":"text","stop_timeout_ms":1}""")]
     [InlineData("""{"message":"stop","name":null,"hold":1}""")]
-    public async Task A_line_that_is_wrong_is_rejected_and_the_next_one_counts(string line)
+    public async Task Invalid_line_is_rejected_and_the_next_line_is_processed(string line)
     {
-        await using var keeper = await KeeperRun.StartAsync();
+        await using var keeper = await KeeperHarness.StartAsync();
         using var socket = await ConnectAsync(keeper);
         await using var stream = new NetworkStream(socket);
-        var answers = new LineReader(stream);
+        var responses = new LineReader(stream);
 
         await stream.WriteAsync(Encoding.UTF8.GetBytes(line + "\n{\"message\":\"hello\",\"node\":\"n1\",\"boot\":\"b\"}\n"));
 
-        Assert.IsType<KeeperEvent.Rejected>(await NextAsync(answers));
-        Assert.IsType<KeeperEvent.Inventory>(await NextAsync(answers));
+        Assert.IsType<KeeperEvent.Rejected>(await NextAsync(responses));
+        Assert.IsType<KeeperEvent.Inventory>(await NextAsync(responses));
     }
 
     [Fact]
-    public async Task A_line_without_end_ends_the_connection_alone()
+    public async Task Overlong_line_closes_the_connection_but_the_keeper_keeps_running()
     {
-        await using var keeper = await KeeperRun.StartAsync();
+        await using var keeper = await KeeperHarness.StartAsync();
         using var socket = await ConnectAsync(keeper);
         await using var stream = new NetworkStream(socket);
-        var answers = new LineReader(stream);
+        var responses = new LineReader(stream);
 
         try
         {
@@ -50,36 +50,36 @@ public class SocketTests
 
         await Assert.ThrowsAnyAsync<Exception>(async () =>
         {
-            while (await answers.ReadAsync(CancellationToken.None) is not null)
+            while (await responses.ReadAsync(CancellationToken.None) is not null)
             {
             }
 
             throw new EndOfStreamException();
         });
-        await using var daemon = await keeper.GreetAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
     }
 
     [Fact]
-    public async Task The_daemon_that_said_hello_last_is_obeyed()
+    public async Task Newest_daemon_connection_replaces_the_previous_one()
     {
-        await using var keeper = await KeeperRun.StartAsync();
-        await using var first = await keeper.GreetAsync();
-        await using var second = await keeper.GreetAsync();
+        await using var keeper = await KeeperHarness.StartAsync();
+        await using var first = await keeper.ConnectDaemonAsync();
+        await using var second = await keeper.ConnectDaemonAsync();
 
-        await Eventually.HoldsAsync("the first connection close", Deadline, () => first.IsLost);
-        await second.StartScriptAsync("web", 1, "sleep 1000");
+        await Eventually.HoldsAsync("the first connection close", Deadline, () => first.IsDisconnected);
+        await second.StartShellProcessAsync("web", 1, "sleep 1000");
 
-        await second.RunsAsync(1);
+        await second.WaitForRunningAsync(1);
     }
 
     [Fact]
-    public async Task A_keeper_of_a_shell_ends_when_it_is_not_needed()
+    public async Task Keeper_with_idle_exit_exits_when_idle()
     {
-        await using var keeper = await KeeperRun.StartAsync();
+        await using var keeper = await KeeperHarness.StartAsync();
         await keeper.TerminateKeeperAsync();
         await keeper.StartKeeperAsync("--idle-exit");
 
-        Assert.Equal(ExitCode.Ok, await keeper.ExitAsync());
+        Assert.Equal(ExitCode.Ok, await keeper.WaitForExitAsync());
     }
 
     [Theory]
@@ -88,15 +88,15 @@ public class SocketTests
     [InlineData(ExitCode.Usage, "unknown option --dirr", "--dirr", "x")]
     [InlineData(ExitCode.Usage, "--dir requires a directory", "--dir")]
     [InlineData(ExitCode.InputOutput, "cannot use directory", "--dir", "/proc/nowhere")]
-    public async Task The_command_line_answers(int code, string text, params string[] arguments)
+    public async Task Command_line_produces_the_expected_exit_code_and_message(int expectedCode, string text, params string[] arguments)
     {
-        var (ended, output) = await KeeperRun.ExecuteAsync(arguments);
+        var (exitCode, output) = await KeeperHarness.ExecuteAsync(arguments);
 
-        Assert.Equal(code, ended);
+        Assert.Equal(expectedCode, exitCode);
         Assert.Contains(text, output, StringComparison.Ordinal);
     }
 
-    private static async Task<Socket> ConnectAsync(KeeperRun keeper)
+    private static async Task<Socket> ConnectAsync(KeeperHarness keeper)
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         await socket.ConnectAsync(new UnixDomainSocketEndPoint(KeeperDirectory.GetSocketPath(keeper.Directory)));
@@ -107,7 +107,7 @@ public class SocketTests
     {
         using var limit = new CancellationTokenSource(Deadline);
         var line = await lines.ReadAsync(limit.Token) ?? throw new EndOfStreamException();
-        Assert.True(KeeperJson.TryRead(line.Span, out KeeperEvent? told, out var error), error);
-        return told;
+        Assert.True(KeeperJson.TryRead(line.Span, out KeeperEvent? keeperEvent, out var error), error);
+        return keeperEvent;
     }
 }

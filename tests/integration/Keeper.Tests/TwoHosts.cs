@@ -10,10 +10,10 @@ namespace Membership.Keeper.Tests;
 internal sealed partial class TwoHosts : IDisposable
 {
     /// <summary>An address that neither host has, for use as a virtual IP.</summary>
-    public const string Old = "10.98.0.100/24";
+    public const string VirtualIPv4 = "10.98.0.100/24";
 
-    /// <inheritdoc cref="Old"/>
-    public const string New = "fd98::100/64";
+    /// <inheritdoc cref="VirtualIPv4"/>
+    public const string VirtualIPv6 = "fd98::100/64";
 
     private readonly VirtualNetwork _network = new(nodes: 2, links: 1);
     private readonly HostInterface _neighbour;
@@ -21,95 +21,95 @@ internal sealed partial class TwoHosts : IDisposable
     public TwoHosts()
     {
         foreach (var host in new[] { 1, 2 }) Ip(host, "address", "add", $"fd98::{host}/64", "dev", "l0", "nodad");
-        _neighbour = CardOf(2);
+        _neighbour = GetInterface(2);
     }
 
     /// <summary>The network namespace of the keeper's host.</summary>
-    public string Keeper => _network.Namespace(1);
+    public string KeeperNamespace => _network.Namespace(1);
 
     /// <summary>Runs <c>ip</c> in a host's network namespace and returns its output.</summary>
     public string Ip(int host, params string[] arguments) => Command.Run("ip", ["-n", _network.Namespace(host), .. arguments]);
 
     /// <summary>Runs a program on the keeper's host.</summary>
-    public string Run(params string[] command) => Command.Run("ip", ["netns", "exec", Keeper, .. command]);
+    public string Run(params string[] command) => Command.Run("ip", ["netns", "exec", KeeperNamespace, .. command]);
 
     /// <summary>Runs code in the network namespace of the keeper's host.</summary>
-    public void OnKeeper(Action action) => _network.Within(1, action);
+    public void RunOnKeeperHost(Action action) => _network.RunInNamespace(1, action);
 
     /// <summary>Returns a host's MAC address.</summary>
-    public string Hardware(int host) => Command.Run("ip", "netns", "exec", _network.Namespace(host), "cat", "/sys/class/net/l0/address").Trim();
+    public string GetMacAddress(int host) => Command.Run("ip", "netns", "exec", _network.Namespace(host), "cat", "/sys/class/net/l0/address").Trim();
 
     public void PullCable() => _network.SetCables(1, plugged: false);
 
     /// <summary>Adds another interface on the same network to the keeper's host.</summary>
-    public void AddCard(string name)
+    public void AddInterface(string name)
     {
-        Command.Run("ip", "link", "add", name, "netns", Keeper, "type", "veth", "peer", "name", $"v1{name}", "netns", _network.BridgeNamespace);
+        Command.Run("ip", "link", "add", name, "netns", KeeperNamespace, "type", "veth", "peer", "name", $"v1{name}", "netns", _network.BridgeNamespace);
         Command.Run("ip", "-n", _network.BridgeNamespace, "link", "set", $"v1{name}", "master", "br0", "up");
         Ip(1, "link", "set", name, "up");
     }
 
     /// <summary>Gives the neighbour a permanent cache entry that maps the address to an interface of the keeper's host, so it sends no ARP request.</summary>
-    public void Know(string address, string card) =>
-        Ip(2, "neighbour", "replace", address.Split('/')[0], "lladdr", Run("cat", $"/sys/class/net/{card}/address").Trim(), "dev", "l0", "nud", "permanent");
+    public void AddPermanentNeighbourEntry(string address, string nic) =>
+        Ip(2, "neighbour", "replace", address.Split('/')[0], "lladdr", Run("cat", $"/sys/class/net/{nic}/address").Trim(), "dev", "l0", "nud", "permanent");
 
     /// <summary>Flushes the neighbour cache of the keeper's host. Returns a function that counts the host's later ARP requests from this address.</summary>
-    public Func<int> CountOwnQuestions(string address)
+    public Func<int> StartCountingArpRequests(string address)
     {
-        var plain = address.Split('/')[0];
+        var bareAddress = address.Split('/')[0];
         Command.Run("ip", "netns", "exec", _network.Namespace(2), "nft",
-            $"add table arp test; add chain arp test in {{ type filter hook input priority 0; }}; add rule arp test in arp saddr ip {plain} arp daddr ip != {plain} counter");
+            $"add table arp test; add chain arp test in {{ type filter hook input priority 0; }}; add rule arp test in arp saddr ip {bareAddress} arp daddr ip != {bareAddress} counter");
         Ip(1, "neighbour", "flush", "all");
-        return Announcements;
+        return GetAnnouncementCount;
     }
 
     /// <summary>Adds the address to the neighbour, or removes it again.</summary>
-    public void GiveToNeighbour(string address) => Ip(2, ["address", "add", address, "dev", "l0", .. address.Contains(':') ? new[] { "nodad" } : []]);
+    public void AddAddressToNeighbour(string address) => Ip(2, ["address", "add", address, "dev", "l0", .. address.Contains(':') ? new[] { "nodad" } : []]);
 
-    /// <inheritdoc cref="GiveToNeighbour"/>
-    public void TakeFromNeighbour(string address) => Ip(2, "address", "delete", address, "dev", "l0");
+    /// <inheritdoc cref="AddAddressToNeighbour"/>
+    public void RemoveAddressFromNeighbour(string address) => Ip(2, "address", "delete", address, "dev", "l0");
 
     /// <summary>Makes the neighbour announce that it owns the address.</summary>
-    public void Claim(string address) => _network.Within(2, () =>
+    public void AnnounceFromNeighbour(string address) => _network.RunInNamespace(2, () =>
     {
         using var neighbours = new NeighbourChannel(new SegmentListenerPool(static _ => true), _neighbour, IPAddress.Parse(address.Split('/')[0]));
         neighbours.Announce();
     });
 
     /// <summary>Creates listeners on the keeper's host that detect claims on these addresses.</summary>
-    public IReadOnlyList<NeighbourChannel> Listen(IEnumerable<string> addresses)
+    public IReadOnlyList<NeighbourChannel> ListenForClaims(IEnumerable<string> addresses)
     {
         List<NeighbourChannel> listeners = [];
-        var card = CardOf(1);
-        _network.Within(1, () =>
+        var nic = GetInterface(1);
+        _network.RunInNamespace(1, () =>
         {
             var segments = new SegmentListenerPool(static _ => false);
-            listeners.AddRange(addresses.Select(address => new NeighbourChannel(segments, card, IPAddress.Parse(address))));
+            listeners.AddRange(addresses.Select(address => new NeighbourChannel(segments, nic, IPAddress.Parse(address))));
         });
         return listeners;
     }
 
-    /// <summary>Starts counting the announcements of the address. <see cref="Announcements"/> returns the count.</summary>
-    public void CountAnnouncements(string address)
+    /// <summary>Starts counting the announcements of the address. <see cref="GetAnnouncementCount"/> returns the count.</summary>
+    public void StartCountingAnnouncements(string address)
     {
-        var plain = address.Split('/')[0];
+        var bareAddress = address.Split('/')[0];
         Command.Run("ip", "netns", "exec", _network.Namespace(2), "nft", address.Contains(':')
-            ? $"add table ip6 test; add chain ip6 test in {{ type filter hook prerouting priority -300; }}; add rule ip6 test in ip6 saddr {plain} icmpv6 type nd-neighbor-advert @th,208,48 0x{Hardware(1).Replace(":", "", StringComparison.Ordinal)} counter"   // filters by MAC address, because a sender also receives its own advertisements
-            : $"add table arp test; add chain arp test in {{ type filter hook input priority 0; }}; add rule arp test in arp saddr ip {plain} counter");
+            ? $"add table ip6 test; add chain ip6 test in {{ type filter hook prerouting priority -300; }}; add rule ip6 test in ip6 saddr {bareAddress} icmpv6 type nd-neighbor-advert @th,208,48 0x{GetMacAddress(1).Replace(":", "", StringComparison.Ordinal)} counter"   // filters by MAC address, because a sender also receives its own advertisements
+            : $"add table arp test; add chain arp test in {{ type filter hook input priority 0; }}; add rule arp test in arp saddr ip {bareAddress} counter");
     }
 
     /// <summary>Returns how many announcements of the address the neighbour has received from the keeper's host.</summary>
-    public int Announcements()
+    public int GetAnnouncementCount()
     {
         var rules = Command.Run("ip", "netns", "exec", _network.Namespace(2), "nft", "list", "ruleset");
         return int.Parse(CountedPackets().Match(rules).Groups[1].Value, CultureInfo.InvariantCulture);
     }
 
     /// <summary>Creates an nftables table on the keeper's host that no other process can modify until the result is disposed.</summary>
-    public IDisposable OwnTable(string name)
+    public IDisposable CreateOwnedTable(string name)
     {
         Netlink? owner = null;
-        _network.Within(1, () =>
+        _network.RunInNamespace(1, () =>
         {
             owner = new Netlink(Netlink.Netfilter);
             byte[] owned = [0, 0, 0, 2];
@@ -120,19 +120,19 @@ internal sealed partial class TwoHosts : IDisposable
     }
 
     /// <summary>Waits for the first five announcements after a start, which take two seconds. The sixth follows on its own six seconds later.</summary>
-    public Task HasAnnouncedAsync() => Eventually.HoldsAsync("five announcements", TimeSpan.FromSeconds(20), () => Announcements() >= 5);
+    public Task WaitForInitialAnnouncementsAsync() => Eventually.HoldsAsync("five announcements", TimeSpan.FromSeconds(20), () => GetAnnouncementCount() >= 5);
 
     /// <summary>Returns whether the address is configured on the keeper's host.</summary>
-    public bool Has(string address) => Ip(1, "address").Contains($" {address} ", StringComparison.Ordinal);
+    public bool HasAddress(string address) => Ip(1, "address").Contains($" {address} ", StringComparison.Ordinal);
 
     /// <summary>Returns whether the address responds to a TCP connection attempt from the neighbour. "Connection refused" is the expected response.</summary>
-    public bool Answers(string address) =>
+    public bool IsReachable(string address) =>
         Command.Execute("ip", "netns", "exec", _network.Namespace(2), "timeout", "0.5", "bash", "-c", $"exec 3<>/dev/tcp/{address.Split('/')[0]}/9").Error.Contains("refused", StringComparison.Ordinal);
 
     public void Dispose() => _network.Dispose();
 
-    private HostInterface CardOf(int host) => new("l0", int.Parse(Ip(host, "-o", "link", "show", "l0").Split(':')[0], CultureInfo.InvariantCulture),
-        [.. Hardware(host).Split(':').Select(static part => byte.Parse(part, NumberStyles.HexNumber, CultureInfo.InvariantCulture))]);
+    private HostInterface GetInterface(int host) => new("l0", int.Parse(Ip(host, "-o", "link", "show", "l0").Split(':')[0], CultureInfo.InvariantCulture),
+        [.. GetMacAddress(host).Split(':').Select(static part => byte.Parse(part, NumberStyles.HexNumber, CultureInfo.InvariantCulture))]);
 
     [GeneratedRegex(@"counter packets (\d+)")]
     private static partial Regex CountedPackets();

@@ -41,15 +41,15 @@ public class UnitStopTests
     [InlineData(Forwarding)]
     [InlineData(Forwarding + "ExecStopPost=/bin/true")]
     [InlineData("Type=oneshot\nRemainAfterExit=yes\nExecStart=DIR/workload fork\nExecStop=DIR/workload signal")]
-    public async Task Stop_commands_run_to_their_end_when_the_lease_expires(string unit)
+    public async Task Unit_stop_commands_run_to_completion_when_the_lease_expires(string unit)
     {
         await using var node = await Node.StartAsync(unit);
         await node.AwaitFileAsync("running");
 
         node.Keeper.Lease.Write(0);
 
-        Assert.True((await node.Daemon.StoppedAsync(1)).LeaseEnded);
-        Assert.False(node.Has("running"));
+        Assert.True((await node.Daemon.WaitForStoppedAsync(1)).LeaseEnded);
+        Assert.False(node.HasFile("running"));
     }
 
     [SystemdTheory]
@@ -60,46 +60,46 @@ public class UnitStopTests
     [InlineData(Attached + "ExecStop=/bin/false", "ExecStop failed with exit code 1", false)]
     [InlineData(Attached + "ExecStop=/bin/false", "ExecStop failed with exit code 1", true)]
     [InlineData(Daemon + "ExecStop=/bin/false\nEnvironment=MEMBERSHIP_WORKLOAD=external", "ExecStop failed with exit code 1", true)]
-    public async Task A_failed_stop_keeps_the_hold_until_the_operator_resets_the_unit(string unit, string reason, bool leaseExpires)
+    public async Task Unit_with_a_failed_stop_is_not_reported_stopped_until_the_operator_resets_it(string unit, string reason, bool leaseExpires)
     {
         await using var node = await Node.StartAsync(unit);
 
         if (leaseExpires) node.Keeper.Lease.Write(0);
         else await node.Daemon.StopAsync("app", 1, stopTimeoutMs: 100);
 
-        await node.IsStuckAsync(reason);
-        await node.ResetAsync();
+        await node.AssertStopIsStuckAsync(reason);
+        await node.ResetFailedAndWaitForStopAsync();
     }
 
     [Trait("Depth", "system")]
     [SystemdFact]
-    public async Task An_unproven_stop_starves_the_watchdog_and_outlasts_a_keeper_restart_and_a_reload_of_systemd()
+    public async Task Unconfirmed_stop_survives_keeper_restart_and_systemd_reload_and_ends_watchdog_feeding()
     {
         await using var node = await Node.StartAsync(Oneshot + "ExecStop=/bin/false");
         var watchdog = new WatchdogFile(node.Keeper);
-        await node.Daemon.GuardAsync(watchdog.Path);
+        await node.Daemon.ConfigureWatchdogAsync(watchdog.Path);
         await node.Daemon.StopAsync("app", 1, stopTimeoutMs: 100);
-        await node.IsStuckAsync("ExecStop failed");
+        await node.AssertStopIsStuckAsync("ExecStop failed");
 
         await node.Keeper.KillKeeperAsync();
-        Assert.Equal(0, node.Systemd.Say("daemon-reload").Code);
+        Assert.Equal(0, node.Systemd.Systemctl("daemon-reload").Code);
         await node.RestartKeeperAsync();
-        await node.Daemon.GuardAsync(watchdog.Path);
-        await watchdog.IsFedAsync();
+        await node.Daemon.ConfigureWatchdogAsync(watchdog.Path);
+        await watchdog.WaitUntilFedAsync();
         node.Keeper.Lease.Write(0);
 
-        await node.IsStuckAsync("may still be running");
-        await watchdog.StarvesAsync();
-        await node.ResetAsync();
-        await watchdog.IsFedAsync();
+        await node.AssertStopIsStuckAsync("may still be running");
+        await watchdog.WaitUntilUnfedAsync();
+        await node.ResetFailedAndWaitForStopAsync();
+        await watchdog.WaitUntilFedAsync();
     }
 
     [Trait("Depth", "system")]
     [SystemdFact]
-    public async Task A_running_stop_command_survives_the_end_of_the_lease_and_a_keeper_restart()
+    public async Task Running_stop_command_survives_lease_expiry_and_a_keeper_restart()
     {
         await using var node = await Node.StartAsync(Attached + Stop);
-        await node.Keeper.WriteAsync("slow", "");
+        await node.Keeper.WriteExecutableAsync("slow", "");
         await node.Daemon.StopAsync("app", 1);
         await node.AwaitFileAsync("stopping");
 
@@ -107,16 +107,16 @@ public class UnitStopTests
         await node.RestartKeeperAsync();
         node.Keeper.Lease.Write(0);
         await Eventually.HoldsAsync("the main process be killed", Deadline, () => node.Show("MainPID") == "0");
-        Assert.Empty(node.Daemon.Told.OfType<KeeperEvent.Stopped>());
+        Assert.Empty(node.Daemon.Events.OfType<KeeperEvent.Stopped>());
         File.Delete(Path.Combine(node.Keeper.Directory, "slow"));
 
-        await node.Daemon.StoppedAsync(1);
-        Assert.False(node.Has("running"));
+        await node.Daemon.WaitForStoppedAsync(1);
+        Assert.False(node.HasFile("running"));
     }
 
     [Trait("Depth", "system")]
     [SystemdFact]
-    public async Task A_keeper_that_starts_after_the_lease_reports_a_failed_stop_to_the_daemon()
+    public async Task Keeper_started_after_lease_expiry_reports_a_failed_stop_to_the_daemon()
     {
         await using var node = await Node.StartAsync(Oneshot + "ExecStop=/bin/false");
         await node.Keeper.KillKeeperAsync();
@@ -124,52 +124,52 @@ public class UnitStopTests
 
         await node.RestartKeeperAsync();
 
-        await node.IsStuckAsync("ExecStop failed");
-        await node.ResetAsync();
+        await node.AssertStopIsStuckAsync("ExecStop failed");
+        await node.ResetFailedAndWaitForStopAsync();
     }
 
     [SystemdFact]
-    public async Task A_killed_client_does_not_prove_that_its_workload_has_ended()
+    public async Task Killed_container_client_does_not_prove_that_the_workload_has_stopped()
     {
         await using var node = await Node.StartAsync(Attached + Stop);
 
-        node.Systemd.Say("kill", "--signal=SIGKILL", "app");
+        node.Systemd.Systemctl("kill", "--signal=SIGKILL", "app");
 
-        await node.IsStuckAsync("ExecStop has not run");
-        await node.ResetAsync();
+        await node.AssertStopIsStuckAsync("ExecStop has not run");
+        await node.ResetFailedAndWaitForStopAsync();
     }
 
     [Trait("Depth", "system")]
     [SystemdFact]
-    public async Task A_client_that_exits_with_an_error_has_reported_the_end_of_its_workload()
+    public async Task Container_client_exiting_with_an_error_counts_as_the_end_of_the_workload()
     {
         await using var node = await Node.StartAsync("ExecStart=DIR/docker crash\n" + Stop);
 
-        await node.Keeper.WriteAsync("crashes", "");
+        await node.Keeper.WriteExecutableAsync("crashes", "");
 
-        Assert.True((await node.Daemon.StoppedAsync(1)).Failed);
+        Assert.True((await node.Daemon.WaitForStoppedAsync(1)).Failed);
     }
 
     [Trait("Depth", "system")]
     [SystemdFact]
-    public async Task A_start_that_fails_by_itself_is_not_a_failed_stop()
+    public async Task Failed_unit_start_is_not_treated_as_a_failed_stop()
     {
-        await using var node = await Node.StartAsync("Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/false\n" + Stop, runs: false);
+        await using var node = await Node.StartAsync("Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/false\n" + Stop, waitForRunning: false);
 
-        Assert.True((await node.Daemon.StoppedAsync(1)).Failed);
+        Assert.True((await node.Daemon.WaitForStoppedAsync(1)).Failed);
     }
 
     [Trait("Depth", "system")]
     [SystemdFact]
-    public async Task A_start_that_the_end_of_the_lease_interrupts_keeps_the_hold()
+    public async Task Unit_start_interrupted_by_lease_expiry_is_not_reported_stopped()
     {
-        await using var node = await Node.StartAsync("Type=oneshot\nRemainAfterExit=yes\n" + Daemon + Stop, runs: false);
+        await using var node = await Node.StartAsync("Type=oneshot\nRemainAfterExit=yes\n" + Daemon + Stop, waitForRunning: false);
         await node.AwaitFileAsync("running");
 
         node.Keeper.Lease.Write(0);
 
-        await node.IsStuckAsync("ExecStop has not run");
-        await node.ResetAsync();
+        await node.AssertStopIsStuckAsync("ExecStop has not run");
+        await node.ResetFailedAndWaitForStopAsync();
     }
 
     [Trait("Depth", "system")]
@@ -177,34 +177,34 @@ public class UnitStopTests
     [InlineData("stop")]
     [InlineData("lease")]
     [InlineData("crash")]
-    public async Task An_ordinary_daemon_has_stopped_when_its_processes_have_even_if_ExecStop_fails(string cause)
+    public async Task Ordinary_daemon_counts_as_stopped_once_its_processes_exit_even_if_ExecStop_fails(string cause)
     {
         await using var node = await Node.StartAsync(Daemon + "ExecStop=/bin/false");
 
         if (cause == "stop") await node.Daemon.StopAsync("app", 1, stopTimeoutMs: 10_000);
         else if (cause == "lease") node.Keeper.Lease.Write(0);
-        else node.Systemd.Say("kill", "--signal=SIGKILL", "app");
+        else node.Systemd.Systemctl("kill", "--signal=SIGKILL", "app");
 
-        await node.Daemon.StoppedAsync(1);
-        Assert.DoesNotContain(node.Daemon.Told, static told => told is KeeperEvent.Troubled { Trouble: HeldResourceProblem.Stuck });
+        await node.Daemon.WaitForStoppedAsync(1);
+        Assert.DoesNotContain(node.Daemon.Events, static keeperEvent => keeperEvent is KeeperEvent.Troubled { Trouble: HeldResourceProblem.Stuck });
         Assert.Equal("0", node.Show("MainPID"));
     }
 
     [SystemdTheory]
     [InlineData("ExecStart=DIR/supervisord run\nExecStop=DIR/supervisorctl missing")]
     [InlineData("ExecStart=/bin/sh -c 'systemctl is-active other; exec DIR/workload run'")]
-    public async Task A_unit_that_only_resembles_a_client_is_an_ordinary_daemon(string unit)
+    public async Task Unit_that_only_resembles_a_container_client_is_treated_as_an_ordinary_daemon(string unit)
     {
         await using var node = await Node.StartAsync(unit);
 
-        node.Systemd.Say("kill", "--signal=SIGKILL", "app");
+        node.Systemd.Systemctl("kill", "--signal=SIGKILL", "app");
 
-        Assert.True((await node.Daemon.StoppedAsync(1)).Failed);
+        Assert.True((await node.Daemon.WaitForStoppedAsync(1)).Failed);
     }
 
     [Trait("Depth", "system")]
     [SystemdFact]
-    public async Task The_failed_stop_of_a_part_keeps_the_hold()
+    public async Task Unit_is_not_reported_stopped_if_a_member_unit_fails_to_stop()
     {
         await using var node = await Node.StartAsync(
             "Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n[Unit]\nWants=part.service",
@@ -212,16 +212,16 @@ public class UnitStopTests
 
         node.Keeper.Lease.Write(0);
 
-        await node.IsStuckAsync("systemctl reset-failed part.service");
-        await node.ResetAsync();
+        await node.AssertStopIsStuckAsync("systemctl reset-failed part.service");
+        await node.ResetFailedAndWaitForStopAsync();
     }
 
     [Fact]
-    public async Task The_stop_action_of_a_script_is_repeated_if_the_end_of_the_lease_has_killed_it()
+    public async Task Script_stop_action_is_retried_if_lease_expiry_killed_it()
     {
-        await using var keeper = await KeeperRun.StartAsync();
-        await using var daemon = await keeper.GreetAsync();
-        var script = await keeper.WriteAsync("service", """
+        await using var keeper = await KeeperHarness.StartAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        var script = await keeper.WriteExecutableAsync("service", """
             #!/bin/sh
             case "$1" in
                 start) touch "$0.pid" "$0.mounted" ;;
@@ -230,39 +230,39 @@ public class UnitStopTests
             esac
             """);
         await daemon.StartAsync("app", 1, $$"""{"script":"{{script}}"}""", stopTimeoutMs: 60_000, type: "script");
-        await daemon.RunsAsync(1);
+        await daemon.WaitForRunningAsync(1);
         await daemon.StopAsync("app", 1);
         await Eventually.HoldsAsync("the stop action begin", Deadline, () => !File.Exists($"{script}.pid"));
 
         keeper.Lease.Write(0);
 
-        await daemon.StoppedAsync(1);
+        await daemon.WaitForStoppedAsync(1);
         Assert.False(File.Exists($"{script}.mounted"));
     }
 
     /// <summary>A private systemd with the unit app.service, and a keeper that runs this unit as a resource.</summary>
-    private sealed class Node(PrivateSystemd systemd, KeeperRun keeper, TestDaemon daemon) : IAsyncDisposable
+    private sealed class Node(PrivateSystemd systemd, KeeperHarness keeper, TestDaemon daemon) : IAsyncDisposable
     {
         public PrivateSystemd Systemd => systemd;
 
-        public KeeperRun Keeper => keeper;
+        public KeeperHarness Keeper => keeper;
 
         public TestDaemon Daemon { get; private set; } = daemon;
 
-        public static async Task<Node> StartAsync(string unit, bool runs = true, string? part = null)
+        public static async Task<Node> StartAsync(string unit, bool waitForRunning = true, string? part = null)
         {
             var systemd = await PrivateSystemd.StartAsync("other.service", "[Service]\nExecStart=/bin/true\n");
-            var keeper = await KeeperRun.StartAsync(through: systemd.Through, isWatched: true);
-            var node = new Node(systemd, keeper, await keeper.GreetAsync());
+            var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand, useFakeWatchdog: true);
+            var node = new Node(systemd, keeper, await keeper.ConnectDaemonAsync());
             try
             {
-                foreach (var name in new[] { "workload", "docker", "supervisord", "supervisorctl" }) await keeper.WriteAsync(name, Workload);
+                foreach (var name in new[] { "workload", "docker", "supervisord", "supervisorctl" }) await keeper.WriteExecutableAsync(name, Workload);
                 string Text(string lines) => $"[Service]\n{lines.Replace("DIR", keeper.Directory, StringComparison.Ordinal)}\n";
-                if (part is not null) systemd.Describe("part.service", Text(part));
-                systemd.Describe("app.service", Text(unit));
+                if (part is not null) systemd.AddUnit("part.service", Text(part));
+                systemd.AddUnit("app.service", Text(unit));
                 await node.Daemon.StartAsync("app", 1, """{"unit":"app.service","check_interval_ms":200}""",
                     stopTimeoutMs: 100, type: "systemd");
-                if (runs) await node.Daemon.RunsAsync(1);
+                if (waitForRunning) await node.Daemon.WaitForRunningAsync(1);
                 return node;
             }
             catch
@@ -272,38 +272,38 @@ public class UnitStopTests
             }
         }
 
-        public bool Has(string file) => File.Exists(Path.Combine(keeper.Directory, file));
+        public bool HasFile(string file) => File.Exists(Path.Combine(keeper.Directory, file));
 
         public Task AwaitFileAsync(string file) =>
-            Eventually.HoldsAsync($"the file {file} appear", Deadline, () => Has(file), () => keeper.Log);
+            Eventually.HoldsAsync($"the file {file} appear", Deadline, () => HasFile(file), () => keeper.Log);
 
-        public string Show(string property) => systemd.Say("show", $"--property={property}", "--value", "app").Output.Trim();
+        public string Show(string property) => systemd.Systemctl("show", $"--property={property}", "--value", "app").Output.Trim();
 
         public async Task RestartKeeperAsync()
         {
             await Daemon.DisposeAsync();
             await keeper.StartKeeperAsync();
-            Daemon = await keeper.GreetAsync();
+            Daemon = await keeper.ConnectDaemonAsync();
         }
 
-        public async Task IsStuckAsync(string reason)
+        public async Task AssertStopIsStuckAsync(string reason)
         {
-            await Daemon.SeeAsync<KeeperEvent.Troubled>(told =>
-                told.Trouble is HeldResourceProblem.Stuck && told.Reason.Contains(reason, StringComparison.Ordinal));
-            Assert.Empty(Daemon.Told.OfType<KeeperEvent.Stopped>());
+            await Daemon.WaitForEventAsync<KeeperEvent.Troubled>(keeperEvent =>
+                keeperEvent.Trouble is HeldResourceProblem.Stuck && keeperEvent.Reason.Contains(reason, StringComparison.Ordinal));
+            Assert.Empty(Daemon.Events.OfType<KeeperEvent.Stopped>());
         }
 
-        public async Task ResetAsync()
+        public async Task ResetFailedAndWaitForStopAsync()
         {
-            Assert.Equal(0, systemd.Say("reset-failed").Code);
-            await Daemon.StoppedAsync(1);
+            Assert.Equal(0, systemd.Systemctl("reset-failed").Code);
+            await Daemon.WaitForStoppedAsync(1);
         }
 
         public async ValueTask DisposeAsync()
         {
             using (systemd)
             {
-                systemd.Say("reset-failed");
+                systemd.Systemctl("reset-failed");
                 await Daemon.DisposeAsync();
                 await keeper.DisposeAsync();
             }

@@ -14,25 +14,25 @@ public sealed class WatchdogDriverTests : IDisposable
     [InlineData("fixed-pretimeout", new[] { "no-pretimeout", "time 20" })]
     public async Task A_pretimeout_is_disabled_or_added_to_the_timeout(string trait, string[] settings)
     {
-        await using var keeper = await KeeperRun.StartAsync(isWatched: true);
-        await using var daemon = await keeper.GreetAsync();
+        await using var keeper = await KeeperHarness.StartAsync(useFakeWatchdog: true);
+        await using var daemon = await keeper.ConnectDaemonAsync();
         var watchdog = new WatchdogFile(keeper, $"hpwdt 1 {trait}");
 
-        await daemon.GuardAsync(watchdog.Path);
+        await daemon.ConfigureWatchdogAsync(watchdog.Path);
 
-        await watchdog.IsFedAsync();
+        await watchdog.WaitUntilFedAsync();
         Assert.Equal(settings, watchdog.Lines.Skip(1).Where(static line => !line.StartsWith("fed ", StringComparison.Ordinal)));
     }
 
     [Fact]
     public async Task A_watchdog_whose_pretimeout_leaves_too_little_time_is_disarmed()
     {
-        await using var keeper = await KeeperRun.StartAsync(isWatched: true);
-        await using var daemon = await keeper.GreetAsync();
+        await using var keeper = await KeeperHarness.StartAsync(useFakeWatchdog: true);
+        await using var daemon = await keeper.ConnectDaemonAsync();
         var watchdog = new WatchdogFile(keeper, "hpwdt 1000 fixed-pretimeout");
         await File.AppendAllTextAsync(watchdog.Path, "time 15\n");
 
-        Assert.Equal(0, (await daemon.GuardAsync(watchdog.Path)).WatchdogMs);
+        Assert.Equal(0, (await daemon.ConfigureWatchdogAsync(watchdog.Path)).WatchdogMs);
 
         Assert.True(watchdog.IsDisarmed);
     }
@@ -43,7 +43,7 @@ public sealed class WatchdogDriverTests : IDisposable
     [InlineData("power_off", "N", true, false)]
     [InlineData("none", "N", false, false)]
     [InlineData(null, "N", false, false)]
-    public void The_ipmi_watchdog_is_judged_by_its_module_parameters(string? action, string nowayout, bool isProof, bool isEndless)
+    public void Ipmi_watchdog_eligibility_depends_on_its_module_parameters(string? action, string nowayout, bool isEligible, bool isNoWayOut)
     {
         if (action is not null) Write("module/ipmi_watchdog/parameters/action", action);
         Write("module/ipmi_watchdog/parameters/nowayout", nowayout);
@@ -51,20 +51,20 @@ public sealed class WatchdogDriverTests : IDisposable
 
         var traits = new WatchdogDrivers(_sysfs).GetTraits("IPMI", options: 0, "/dev/watchdog");
 
-        Assert.Equal(isProof,
+        Assert.Equal(isEligible,
             WatchdogEligibility.GetIneligibleReason(traits, WatchdogEligibility.TimeoutMin, isStored: true, hypervisor: null, isTrusted: false) is null);
-        Assert.Equal(isEndless, traits.IsNoWayOut);
+        Assert.Equal(isNoWayOut, traits.IsNoWayOut);
     }
 
     [Theory]
     [InlineData("iTCO_wdt", true)]
     [InlineData("SBC60xx", false)]
-    public void Nowayout_is_read_only_from_the_entry_of_the_same_driver(string identity, bool isEndless)
+    public void Nowayout_is_read_only_from_the_entry_of_the_same_driver(string identity, bool isNoWayOut)
     {
         Write("class/watchdog/watchdog0/identity", "iTCO_wdt");
         Write("class/watchdog/watchdog0/nowayout", "1");
 
-        Assert.Equal(isEndless, new WatchdogDrivers(_sysfs).GetTraits(identity, MagicClose, "/dev/watchdog").IsNoWayOut);
+        Assert.Equal(isNoWayOut, new WatchdogDrivers(_sysfs).GetTraits(identity, MagicClose, "/dev/watchdog").IsNoWayOut);
     }
 
     public void Dispose() => Directory.Delete(_sysfs, recursive: true);

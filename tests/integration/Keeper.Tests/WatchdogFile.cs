@@ -8,7 +8,7 @@ namespace Membership.Keeper.Tests;
 internal sealed class WatchdogFile
 {
     /// <summary>A script that simulates a mounted disk with a marker file, so no signal can stop the resource. Its stop has no effect while a <c>.busy</c> file exists.</summary>
-    public const string Disk = """
+    public const string DiskScript = """
         #!/bin/sh
         case "$2" in
             start) touch "$0.mounted" ;;
@@ -18,12 +18,12 @@ internal sealed class WatchdogFile
         """;
 
     /// <summary>The time without a feed after which feeding counts as stopped. The keeper feeds the watchdog once per second.</summary>
-    private static readonly TimeSpan Silence = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan UnfedThreshold = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
 
     /// <param name="driver">The simulated driver: its name, its minimum timeout and its traits.</param>
-    public WatchdogFile(KeeperRun keeper, string driver = "timer 1")
+    public WatchdogFile(KeeperHarness keeper, string driver = "timer 1")
     {
         Path = System.IO.Path.Combine(keeper.Directory, $"watchdog{Guid.NewGuid():N}");
         File.WriteAllText(Path, driver + "\n");
@@ -35,19 +35,19 @@ internal sealed class WatchdogFile
 
     public bool IsDisarmed => Lines[^1] == "disarmed";
 
-    private int Feeds => Lines.Count(static line => line.StartsWith("fed ", StringComparison.Ordinal));
+    private int FeedCount => Lines.Count(static line => line.StartsWith("fed ", StringComparison.Ordinal));
 
     /// <summary>Waits until the watchdog has been fed two more times.</summary>
-    public async Task IsFedAsync()
+    public async Task WaitUntilFedAsync()
     {
-        var before = Feeds;
-        await Eventually.HoldsAsync("the watchdog be fed", Deadline, () => Feeds >= before + 2, () => string.Join("; ", Lines));
+        var before = FeedCount;
+        await Eventually.HoldsAsync("the watchdog be fed", Deadline, () => FeedCount >= before + 2, () => string.Join("; ", Lines));
     }
 
     /// <summary>Waits until the watchdog is no longer fed but is still armed.</summary>
-    public Task StarvesAsync() => Eventually.HoldsAsync("the feeding of the watchdog stop", Deadline, () => SinceLastFeed > Silence && !IsDisarmed, () => string.Join("; ", Lines));
+    public Task WaitUntilUnfedAsync() => Eventually.HoldsAsync("the feeding of the watchdog stop", Deadline, () => SinceLastFeed > UnfedThreshold && !IsDisarmed, () => string.Join("; ", Lines));
 
-    public Task IsDisarmedAsync() => Eventually.HoldsAsync("the watchdog be disarmed", Deadline, () => IsDisarmed, () => string.Join("; ", Lines));
+    public Task WaitUntilDisarmedAsync() => Eventually.HoldsAsync("the watchdog be disarmed", Deadline, () => IsDisarmed, () => string.Join("; ", Lines));
 
     private TimeSpan SinceLastFeed =>
         TimeSpan.FromMicroseconds((LeasePage.Now - long.Parse(Lines.Last(static line => line.StartsWith("fed ", StringComparison.Ordinal)).Split(' ')[1], CultureInfo.InvariantCulture)) / 1000);

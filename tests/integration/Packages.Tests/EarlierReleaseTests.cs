@@ -6,37 +6,37 @@ using Xunit;
 namespace Membership.Packages.Tests;
 
 /// <summary>Tests that a compiled program, a script and a state directory from commit 6c4d0cd still work unchanged. Data/README.md describes how each was created.</summary>
-public sealed class EarlierReleaseTests(EarlierState daemon) : IClassFixture<EarlierState>
+public sealed class EarlierReleaseTests(EarlierStateFixture daemon) : IClassFixture<EarlierStateFixture>
 {
     // This timeout only catches hangs. It is long because the script starts mbr more than twenty times.
-    private static readonly TimeSpan ProgramLimit = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan ProgramTimeout = TimeSpan.FromMinutes(5);
 
     [Fact]
-    public async Task A_state_directory_keeps_its_ring_sequence_and_its_record_of_quorum()
+    public async Task Old_state_directory_keeps_its_ring_sequence_and_quorum_record()
     {
         using var channel = UnixChannel.Open(daemon.Socket);
 
         var quorum = (await new QuorumService.QuorumServiceClient(channel).GetQuorumAsync(new GetQuorumRequest())).Quorum;
 
-        Assert.InRange(quorum.View.Number, EarlierState.ReservedUpTo + 1, ulong.MaxValue);
-        Assert.Equal((EarlierState.Votes, EarlierState.Votes), (quorum.Votes, quorum.VotesExpected));
-        Assert.InRange(quorum.Epoch, EarlierState.Epoch, ulong.MaxValue);
+        Assert.InRange(quorum.View.Number, EarlierStateFixture.ReservedUpTo + 1, ulong.MaxValue);
+        Assert.Equal((EarlierStateFixture.Votes, EarlierStateFixture.Votes), (quorum.Votes, quorum.VotesExpected));
+        Assert.InRange(quorum.Epoch, EarlierStateFixture.Epoch, ulong.MaxValue);
     }
 
     [Fact]
-    public void A_compiled_program_runs_with_the_assemblies_of_today()
+    public void Program_compiled_against_an_old_release_runs_with_the_current_assemblies()
     {
         var folder = Directory.CreateTempSubdirectory("membership-old-program-").FullName;
         try
         {
-            foreach (var file in Directory.GetFiles(Data("program"), "OldProgram.*")) File.Copy(file, Path.Combine(folder, Path.GetFileName(file)));
+            foreach (var file in Directory.GetFiles(GetDataPath("program"), "OldProgram.*")) File.Copy(file, Path.Combine(folder, Path.GetFileName(file)));
             foreach (var prefix in new[] { "Membership", "Grpc", "Google", "Microsoft.Extensions" })
                 foreach (var file in Directory.GetFiles(AppContext.BaseDirectory, $"{prefix}.*.dll")) File.Copy(file, Path.Combine(folder, Path.GetFileName(file)));
 
-            var (code, output, error) = Command.Execute("dotnet", ProgramLimit, Path.Combine(folder, "OldProgram.dll"), daemon.Socket);
+            var (code, output, error) = Command.Execute("dotnet", ProgramTimeout, Path.Combine(folder, "OldProgram.dll"), daemon.Socket);
 
             Assert.True(code == 0 && error.Length == 0, $"exit {code}\n{error}");
-            Assert.Equal(File.ReadAllText(Path.Combine(Data("program"), "expected.txt")), output);
+            Assert.Equal(File.ReadAllText(Path.Combine(GetDataPath("program"), "expected.txt")), output);
         }
         finally
         {
@@ -45,16 +45,16 @@ public sealed class EarlierReleaseTests(EarlierState daemon) : IClassFixture<Ear
     }
 
     [PythonFact]
-    public void A_script_for_mbr_sees_the_same_fields_and_exit_codes()
+    public void Script_written_for_an_old_mbr_gets_the_same_fields_and_exit_codes()
     {
         var path = $"PATH={Path.GetDirectoryName(DaemonProgram.Cli)}:{Environment.GetEnvironmentVariable("PATH")}";
 
         var (code, output, error) = Command.Execute(
-            "env", ProgramLimit, path, $"DOTNET_ROOT={DaemonProgram.DotnetRoot}", $"MBR_SOCKET={daemon.Socket}", "bash", Path.Combine(Data("script"), "night-watch.sh"), daemon.Configuration);
+            "env", ProgramTimeout, path, $"DOTNET_ROOT={DaemonProgram.DotnetRoot}", $"MBR_SOCKET={daemon.Socket}", "bash", Path.Combine(GetDataPath("script"), "night-watch.sh"), daemon.Configuration);
 
         Assert.True(code == 0 && error.Length == 0, $"exit {code}\n{error}");
-        Assert.Equal(File.ReadAllText(Path.Combine(Data("script"), "expected.txt")), output);
+        Assert.Equal(File.ReadAllText(Path.Combine(GetDataPath("script"), "expected.txt")), output);
     }
 
-    private static string Data(string folder) => Path.Combine(AppContext.BaseDirectory, "Data", folder);
+    private static string GetDataPath(string folder) => Path.Combine(AppContext.BaseDirectory, "Data", folder);
 }

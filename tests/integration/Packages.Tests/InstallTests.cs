@@ -12,9 +12,9 @@ public sealed class InstallTests(PackageFolder packages) : IClassFixture<Package
     private static readonly Guid EmbeddedSource = new("0E8A571B-6926-466E-B4AD-8AB04611F5FE");   // The "Embedded Source" kind of the portable PDB format.
 
     [Fact]
-    public void A_program_with_gRPC_of_its_own_builds_runs_and_takes_a_newer_package_when_it_is_added_again()
+    public void Project_with_its_own_grpc_dependency_upgrades_the_client_package_builds_and_runs()
     {
-        var program = packages.NewProgram("Beside", """
+        var program = packages.CreateProject("Beside", """
             using Grpc.Core;
             using Grpc.Net.Client;
             using Membership.Client;
@@ -36,20 +36,20 @@ public sealed class InstallTests(PackageFolder packages) : IClassFixture<Package
             }
             """);
 
-        packages.Dotnet(program, "package", "add", "Grpc.Net.Client", "--no-restore");
-        packages.Dotnet(program, "package", "add", "Membership.Client", "--version", PackageFolder.OldVersion);
+        packages.RunDotnet(program, "package", "add", "Grpc.Net.Client", "--no-restore");
+        packages.RunDotnet(program, "package", "add", "Membership.Client", "--version", PackageFolder.OldVersion);
 
-        packages.Dotnet(program, "package", "add", "Membership.Client");
+        packages.RunDotnet(program, "package", "add", "Membership.Client");
 
         var added = XDocument.Load(Path.Combine(program, "Beside.csproj")).Descendants("PackageReference").Single(each => each.Attribute("Include")!.Value == "Membership.Client");
         Assert.Equal(packages.Version, added.Attribute("Version")!.Value);
-        Assert.Equal("Idle Aborted 10\nUnavailable Unavailable\n", packages.Dotnet(program, "run", "--no-restore"));
+        Assert.Equal("Idle Aborted 10\nUnavailable Unavailable\n", packages.RunDotnet(program, "run", "--no-restore"));
     }
 
     [Fact]
-    public void Membership_Testing_brings_a_cluster_into_a_program()
+    public void Membership_Testing_package_runs_a_test_cluster_in_a_new_project()
     {
-        var program = packages.NewProgram("Tested", """
+        var program = packages.CreateProject("Tested", """
             using Membership.Client;
             using Membership.Testing;
 
@@ -59,15 +59,15 @@ public sealed class InstallTests(PackageFolder packages) : IClassFixture<Package
             Console.WriteLine($"{(await cluster.Client(1).GetQuorumAsync()).Quorate} {(await cluster.Client(2).GetQuorumAsync()).Quorate}");
             """);
 
-        packages.Dotnet(program, "package", "add", "Membership.Testing");
+        packages.RunDotnet(program, "package", "add", "Membership.Testing");
 
-        Assert.Equal("False True\n", packages.Dotnet(program, "run", "--no-restore"));
+        Assert.Equal("False True\n", packages.RunDotnet(program, "run", "--no-restore"));
     }
 
     [Fact]
-    public void Every_assembly_that_programs_see_has_its_comments_and_symbols_with_the_sources()
+    public void Client_package_ships_xml_docs_and_symbols_with_embedded_sources_for_each_assembly()
     {
-        using var package = ZipFile.OpenRead(packages.File("Membership.Client"));
+        using var package = ZipFile.OpenRead(packages.GetPackagePath("Membership.Client"));
 
         foreach (var (assembly, type) in new[] { ("Client", "Client.MembershipClient"), ("Grpc", "Grpc.Tls.TlsFiles"), ("Proto", "V1.Role") })
         {
@@ -85,16 +85,16 @@ public sealed class InstallTests(PackageFolder packages) : IClassFixture<Package
     }
 
     [Fact]
-    public void Symbols_lead_to_the_sources_of_their_commit_where_the_repository_has_a_public_address()
+    public void Source_link_points_to_the_commit_when_the_repository_has_a_public_url()
     {
         var clone = Path.Combine(packages.Path, "clone");
         Command.Run("git", "clone", "--quiet", "--depth", "1", $"file://{DaemonProgram.RepositoryRoot}", clone);
         Command.Run("git", "-C", clone, "remote", "set-url", "origin", "https://github.com/example/membership.git");
-        var made = Directory.CreateDirectory(Path.Combine(clone, "src", "Client", "obj", "Debug", "net10.0")).FullName;
+        var outputFolder = Directory.CreateDirectory(Path.Combine(clone, "src", "Client", "obj", "Debug", "net10.0")).FullName;
 
-        packages.Dotnet(clone, "msbuild", "src/Client", "-t:GenerateSourceLinkFile");
+        packages.RunDotnet(clone, "msbuild", "src/Client", "-t:GenerateSourceLinkFile");
 
         var commit = Command.Run("git", "-C", clone, "rev-parse", "HEAD").Trim();
-        Assert.Contains($"/example/membership/{commit}/*", File.ReadAllText(Path.Combine(made, "Membership.Client.sourcelink.json")), StringComparison.Ordinal);
+        Assert.Contains($"/example/membership/{commit}/*", File.ReadAllText(Path.Combine(outputFolder, "Membership.Client.sourcelink.json")), StringComparison.Ordinal);
     }
 }

@@ -6,7 +6,7 @@ namespace Membership.Packages.Tests;
 /// <summary>Packs the current build into NuGet packages, and provides an empty folder outside the repository in which tests install them as a user would.</summary>
 public sealed class PackageFolder : IDisposable
 {
-    private static readonly TimeSpan CommandLimit = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(3);
     private static readonly string Configuration =
         typeof(PackageFolder).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(attribute => attribute.Key == nameof(Configuration)).Value!;   // Set in the project file.
 
@@ -17,7 +17,7 @@ public sealed class PackageFolder : IDisposable
     {
         Path = Directory.CreateTempSubdirectory("membership-packages-").FullName;
         _packages = System.IO.Path.Combine(Path, "packages");
-        LeadToNoRegistry();
+        WriteOfflineNuGetConfig();
         Pack("Client", "-p:PackageVersion=" + OldVersion);
         Pack("Client");
         Pack("Testing");
@@ -34,10 +34,10 @@ public sealed class PackageFolder : IDisposable
     public string Version { get; }
 
     /// <summary>Returns the path of the current .nupkg file for the given package name.</summary>
-    public string File(string name) => System.IO.Path.Combine(_packages, $"{name}.{Version}.nupkg");
+    public string GetPackagePath(string name) => System.IO.Path.Combine(_packages, $"{name}.{Version}.nupkg");
 
     /// <summary>Creates a console project with one source file and returns its folder.</summary>
-    public string NewProgram(string name, string source)
+    public string CreateProject(string name, string source)
     {
         var folder = Directory.CreateDirectory(System.IO.Path.Combine(Path, name)).FullName;
         System.IO.File.WriteAllText(System.IO.Path.Combine(folder, $"{name}.csproj"), """
@@ -56,10 +56,10 @@ public sealed class PackageFolder : IDisposable
 
     /// <summary>Runs a <c>dotnet</c> command in a folder and returns its standard output.</summary>
     /// <exception cref="CommandFailedException">The command failed. The message contains its output.</exception>
-    public string Dotnet(string folder, params string[] arguments)
+    public string RunDotnet(string folder, params string[] arguments)
     {
         string[] environment = [$"NUGET_PACKAGES={System.IO.Path.Combine(Path, "unpacked")}", "MSBUILDDISABLENODEREUSE=1", "UseSharedCompilation=false", "DOTNET_CLI_USE_MSBUILD_SERVER=0"];
-        var (code, output, error) = Command.Execute("env", CommandLimit, ["-C", folder, .. environment, "dotnet", .. arguments]);
+        var (code, output, error) = Command.Execute("env", CommandTimeout, ["-C", folder, .. environment, "dotnet", .. arguments]);
         if (code != 0) throw new CommandFailedException($"dotnet {string.Join(' ', arguments)}: exit {code}:\n{output}{error}");
         return output;
     }
@@ -68,13 +68,13 @@ public sealed class PackageFolder : IDisposable
     public void Dispose() => Directory.Delete(Path, recursive: true);
 
     private void Pack(string project, params string[] more) =>
-        Dotnet(Path, ["pack", System.IO.Path.Combine(DaemonProgram.RepositoryRoot, "src", project), "-c", Configuration, "--no-build", "-o", _packages, .. more]);
+        RunDotnet(Path, ["pack", System.IO.Path.Combine(DaemonProgram.RepositoryRoot, "src", project), "-c", Configuration, "--no-build", "-o", _packages, .. more]);
 
     // Restores Membership packages from the folder just packed, and their dependencies from this build's package cache. No registry is contacted.
-    private void LeadToNoRegistry()
+    private void WriteOfflineNuGetConfig()
     {
-        var built = Environment.GetEnvironmentVariable("NUGET_PACKAGES") is { Length: > 0 } named
-            ? named
+        var packageCache = Environment.GetEnvironmentVariable("NUGET_PACKAGES") is { Length: > 0 } configured
+            ? configured
             : System.IO.Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
         Directory.CreateDirectory(_packages);
         System.IO.File.WriteAllText(System.IO.Path.Combine(Path, "nuget.config"), $"""
@@ -82,7 +82,7 @@ public sealed class PackageFolder : IDisposable
               <fallbackPackageFolders><clear /></fallbackPackageFolders>
               <packageSources>
                 <clear />
-                <add key="built" value="{built}" />
+                <add key="built" value="{packageCache}" />
                 <add key="made" value="{_packages}" />
               </packageSources>
               <packageSourceMapping>

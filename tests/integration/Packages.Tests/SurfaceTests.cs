@@ -9,7 +9,7 @@ namespace Membership.Packages.Tests;
 public sealed class SurfaceTests
 {
     /// <summary>The accepted breaking changes from replacing this project's gRPC types with the official gRPC packages, each with its reason.</summary>
-    private static readonly string[] Gone =
+    private static readonly string[] AcceptedBreakingChanges =
     [
         // This type checked for bugs in Google.Protobuf 3.25 that the current version does not have.
         "Membership.Grpc.Messages.WireCheck",
@@ -19,16 +19,16 @@ public sealed class SurfaceTests
         "Grpc.Core.ContextPropagationToken Grpc.Core.ServerCallContext::CreatePropagationTokenCore(Grpc.Core.ContextPropagationOptions)",
     ];
 
-    private static readonly string[] Packaged = ["Membership.Client", "Membership.Grpc", "Membership.Proto", "Membership.Testing"];
+    private static readonly string[] PackagedAssemblies = ["Membership.Client", "Membership.Grpc", "Membership.Proto", "Membership.Testing"];
 
     public static IEnumerable<object[]> Released =>
-        from folder in new[] { "assemblies", "cafea3b/assemblies" } from name in Packaged select new object[] { folder, name };
+        from folder in new[] { "assemblies", "cafea3b/assemblies" } from name in PackagedAssemblies select new object[] { folder, name };
 
     [Fact]
     public void ApiCompat_finds_no_breaking_change_since_the_last_release()
     {
         var (code, output, error) = Command.Execute(
-            "dotnet", Product.HangLimit, "msbuild", Product.Data("ApiCompat.proj"), "-t:Compare", "-nologo", "-nodeReuse:false",
+            "dotnet", Product.HangTimeout, "msbuild", Product.GetDataPath("ApiCompat.proj"), "-t:Compare", "-nologo", "-nodeReuse:false",
             $"-p:Current={Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory)}",
             $"-p:Runtime={Path.GetDirectoryName(typeof(object).Assembly.Location)}");
 
@@ -39,15 +39,15 @@ public sealed class SurfaceTests
     [Fact]
     public void Optional_parameters_keep_their_defaults()
     {
-        var released = Defaults(Product.Data("cafea3b/assemblies"));
+        var released = ListDefaults(Product.GetDataPath("cafea3b/assemblies"));
 
         Assert.NotEmpty(released);
-        Assert.Empty(released.Except(Defaults(AppContext.BaseDirectory)));
+        Assert.Empty(released.Except(ListDefaults(AppContext.BaseDirectory)));
     }
 
     [Theory]
     [MemberData(nameof(Released))]
-    public void Every_public_type_and_member_is_still_there(string folder, string name)
+    public void Every_released_public_type_and_member_still_exists(string folder, string name)
     {
         using var resolver = new DefaultAssemblyResolver();
         resolver.AddSearchDirectory(AppContext.BaseDirectory);
@@ -57,11 +57,11 @@ public sealed class SurfaceTests
         var types = before.MainModule.GetTypes().Where(IsVisible).ToList();
 
         Assert.NotEmpty(types);
-        Assert.Empty(types.SelectMany(type => Broken(type, Find(now, type.FullName))).Except(Gone));
+        Assert.Empty(types.SelectMany(type => FindBreakingChanges(type, Find(now, type.FullName))).Except(AcceptedBreakingChanges));
     }
 
     // Each default is listed with the parameters that precede it, so that a longer overload may take over the defaults of a shorter one.
-    private static List<string> Defaults(string folder) => [.. Packaged.SelectMany(name =>
+    private static List<string> ListDefaults(string folder) => [.. PackagedAssemblies.SelectMany(name =>
     {
         using var module = ModuleDefinition.ReadModule(Path.Combine(folder, $"{name}.dll"));
         return (
@@ -74,21 +74,21 @@ public sealed class SurfaceTests
     })];
 
     // Returns the members of the old type that the current type lacks, and the abstract methods that subclasses must newly implement.
-    private static IEnumerable<string> Broken(TypeDefinition before, TypeDefinition? now)
+    private static IEnumerable<string> FindBreakingChanges(TypeDefinition before, TypeDefinition? now)
     {
         if (now is null || !IsVisible(now)) return [before.FullName];
-        var methods = WithBases(now).SelectMany(type => type.Methods).Where(method => IsVisible(method.Attributes)).Select(Signature).ToHashSet();
-        var fields = now.Fields.Where(field => field.IsPublic).Select(Value).ToHashSet();
+        var methods = WithBaseTypes(now).SelectMany(type => type.Methods).Where(method => IsVisible(method.Attributes)).Select(Signature).ToHashSet();
+        var fields = now.Fields.Where(field => field.IsPublic).Select(DescribeField).ToHashSet();
         var known = before.Methods.Select(Signature).ToHashSet();
         return before.Methods.Where(method => IsVisible(method.Attributes) && !methods.Contains(Signature(method))).Select(method => method.FullName)
-            .Concat(before.Fields.Where(field => field.IsPublic && !fields.Contains(Value(field))).Select(Value))
+            .Concat(before.Fields.Where(field => field.IsPublic && !fields.Contains(DescribeField(field))).Select(DescribeField))
             .Concat(now.Methods.Where(method => method.IsAbstract && !before.IsSealed && !known.Contains(Signature(method))).Select(method => method.FullName));
     }
 
     private static TypeDefinition? Find(AssemblyDefinition assembly, string name) =>
         assembly.MainModule.GetTypes().FirstOrDefault(type => type.FullName == name) ?? assembly.MainModule.ExportedTypes.FirstOrDefault(type => type.FullName == name)?.Resolve();
 
-    private static IEnumerable<TypeDefinition> WithBases(TypeDefinition type)
+    private static IEnumerable<TypeDefinition> WithBaseTypes(TypeDefinition type)
     {
         for (var at = type; at is not null; at = at.BaseType?.Resolve()) yield return at;
     }
@@ -100,5 +100,5 @@ public sealed class SurfaceTests
     private static string Signature(MethodDefinition method) => method.FullName.Replace($"{method.DeclaringType.FullName}::", "", StringComparison.Ordinal);
 
     // Includes the value of a constant, because the compiler copies it into the programs that use it.
-    private static string Value(FieldDefinition field) => field.HasConstant ? $"{field.FullName} = {field.Constant}" : field.FullName;
+    private static string DescribeField(FieldDefinition field) => field.HasConstant ? $"{field.FullName} = {field.Constant}" : field.FullName;
 }

@@ -7,62 +7,62 @@ namespace Membership.Packages.Tests;
 /// <summary>Tests scripts/last-change.sh, which computes the last component of the package version, on small source trees.</summary>
 public sealed class VersionTests : IDisposable
 {
-    private const long First = 1_800_000_000;
-    private const long Second = First + 60;
+    private const long FirstCommitTime = 1_800_000_000;
+    private const long SecondCommitTime = FirstCommitTime + 60;
 
-    private readonly string _top = Directory.CreateTempSubdirectory("membership-version-").FullName;
+    private readonly string _root = Directory.CreateTempSubdirectory("membership-version-").FullName;
     private readonly string _tree;
 
     public VersionTests()
     {
-        _tree = Path.Combine(_top, "tree");
+        _tree = Path.Combine(_root, "tree");
         foreach (var folder in new[] { "scripts", "src", "proto" }) Directory.CreateDirectory(Path.Combine(_tree, folder));
         File.Copy(Path.Combine(DaemonProgram.RepositoryRoot, "scripts", "last-change.sh"), Path.Combine(_tree, "scripts", "last-change.sh"));
-        foreach (var file in new[] { "src/one.cs", "src/two.cs", "proto/one.proto", "Directory.Build.props" }) Write(file, First - 60);
+        foreach (var file in new[] { "src/one.cs", "src/two.cs", "proto/one.proto", "Directory.Build.props" }) Write(file, FirstCommitTime - 60);
     }
 
     [Fact]
-    public void Each_commit_has_a_higher_number_than_the_one_before_and_the_same_in_a_shallow_clone()
+    public void Version_increases_with_each_commit_and_is_the_same_in_a_shallow_clone()
     {
         Git("init", "--quiet");
-        Commit(First);
-        Assert.Equal(First, LastChange(_tree));
+        Commit(FirstCommitTime);
+        Assert.Equal(FirstCommitTime, LastChange(_tree));
 
-        Write("src/one.cs", First - 30);
-        Commit(Second);
-        Assert.Equal(Second, LastChange(_tree));
+        Write("src/one.cs", FirstCommitTime - 30);
+        Commit(SecondCommitTime);
+        Assert.Equal(SecondCommitTime, LastChange(_tree));
 
-        var clone = Path.Combine(_top, "clone");
+        var clone = Path.Combine(_root, "clone");
         Git("clone", "--quiet", "--depth", "1", $"file://{_tree}", clone);
-        Assert.Equal(Second, LastChange(clone));
+        Assert.Equal(SecondCommitTime, LastChange(clone));
     }
 
     [Fact]
-    public void Changes_that_are_not_committed_have_higher_numbers_than_the_commit()
+    public void Uncommitted_changes_give_a_higher_version_than_the_last_commit()
     {
         Git("init", "--quiet");
-        Commit(First);
+        Commit(FirstCommitTime);
 
-        Write("src/one.cs", First - 30);
-        Assert.Equal(First + 1, LastChange(_tree));
-        Write("src/new file.cs", First + 10);
-        Assert.Equal(First + 10, LastChange(_tree));
+        Write("src/one.cs", FirstCommitTime - 30);
+        Assert.Equal(FirstCommitTime + 1, LastChange(_tree));
+        Write("src/new file.cs", FirstCommitTime + 10);
+        Assert.Equal(FirstCommitTime + 10, LastChange(_tree));
         File.Delete(Path.Combine(_tree, "src/two.cs"));
-        Directory.SetLastWriteTimeUtc(Path.Combine(_tree, "src"), Time(First + 20));
-        Assert.Equal(First + 20, LastChange(_tree));
+        Directory.SetLastWriteTimeUtc(Path.Combine(_tree, "src"), Time(FirstCommitTime + 20));
+        Assert.Equal(FirstCommitTime + 20, LastChange(_tree));
     }
 
     [Fact]
-    public void Without_git_the_newest_source_counts_and_what_a_build_made_does_not()
+    public void Without_git_the_version_comes_from_the_newest_source_file_and_ignores_build_output()
     {
-        Write("src/two.cs", Second);
+        Write("src/two.cs", SecondCommitTime);
         Directory.CreateDirectory(Path.Combine(_tree, "src", "obj"));
-        Write("src/obj/made.cs", Second + 60);
+        Write("src/obj/made.cs", SecondCommitTime + 60);
 
-        Assert.Equal(Second, LastChange(_tree));
+        Assert.Equal(SecondCommitTime, LastChange(_tree));
     }
 
-    public void Dispose() => Directory.Delete(_top, recursive: true);
+    public void Dispose() => Directory.Delete(_root, recursive: true);
 
     private void Commit(long time)
     {

@@ -9,8 +9,8 @@ public sealed class PythonGrpcFactAttribute : FactAttribute
 {
     public PythonGrpcFactAttribute()
     {
-        var isThere = File.Exists(SampleRun.Python) && Command.Find("protoc") is not null && File.Exists("/usr/include/google/protobuf/descriptor.proto")
-            && Command.Execute(SampleRun.Python, TimeSpan.FromSeconds(20), "-c", "import grpc").Code == 0;
-        if (!isThere) Skip = "grpcio or the protobuf compiler is not installed (Debian: apt-get install python3-grpcio protobuf-compiler libprotobuf-dev).";
+        var isInstalled = File.Exists(SampleProcess.Python) && Command.Find("protoc") is not null && File.Exists("/usr/include/google/protobuf/descriptor.proto")
+            && Command.Execute(SampleProcess.Python, TimeSpan.FromSeconds(20), "-c", "import grpc").Code == 0;
+        if (!isInstalled) Skip = "grpcio or the protobuf compiler is not installed (Debian: apt-get install python3-grpcio protobuf-compiler libprotobuf-dev).";
     }
 }

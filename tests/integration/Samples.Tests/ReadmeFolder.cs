@@ -9,44 +9,44 @@ public sealed partial class ReadmeFolder : IDisposable
 {
     private static readonly TimeSpan BuildLimit = TimeSpan.FromMinutes(5);
 
-    private readonly string _above = Directory.CreateTempSubdirectory("readme-").FullName;
-    private readonly Lazy<string> _prepared;
+    private readonly string _parentFolder = Directory.CreateTempSubdirectory("readme-").FullName;
+    private readonly Lazy<string> _projectFolder;
 
-    public ReadmeFolder() => _prepared = new(Prepare);
+    public ReadmeFolder() => _projectFolder = new(Prepare);
 
     /// <summary>Returns the first C# code block under a heading of a document.</summary>
-    public static string ProgramOf(string document, string heading) => Blocks(document, heading).First(static block => block.Language == "csharp").Text.TrimEnd();
+    public static string ReadProgram(string document, string heading) => ReadCodeBlocks(document, heading).First(static block => block.Language == "csharp").Text.TrimEnd();
 
     /// <summary>Returns the shell commands under a heading of a document, which are the code blocks without a language tag.</summary>
-    public static string[] CommandsOf(string document, string heading) => [.. Blocks(document, heading).Where(static block => block.Language.Length == 0).Select(static block => block.Text)];
+    public static string[] ReadCommands(string document, string heading) => [.. ReadCodeBlocks(document, heading).Where(static block => block.Language.Length == 0).Select(static block => block.Text)];
 
     /// <summary>Writes a program into the folder and starts it.</summary>
     /// <param name="file">The file name within the folder.</param>
     /// <param name="program">The program's source code.</param>
     /// <param name="command">The command that runs the program, as written in the README.</param>
     /// <param name="socket">The socket of the test's daemon, which replaces the demo socket in the command.</param>
-    internal SampleRun Start(string file, string program, string command, string socket)
+    internal SampleProcess Start(string file, string program, string command, string socket)
     {
         Assert.Matches(DemoSocket(), command);
-        File.WriteAllText(Path.Combine(_prepared.Value, file), program);
-        return SampleRun.StartCommand(DemoSocket().Replace(command, socket), _prepared.Value);
+        File.WriteAllText(Path.Combine(_projectFolder.Value, file), program);
+        return SampleProcess.StartCommand(DemoSocket().Replace(command, socket), _projectFolder.Value);
     }
 
-    public void Dispose() => Directory.Delete(_above, recursive: true);
+    public void Dispose() => Directory.Delete(_parentFolder, recursive: true);
 
-    private static IEnumerable<(string Language, string Text)> Blocks(string document, string heading)
+    private static IEnumerable<(string Language, string Text)> ReadCodeBlocks(string document, string heading)
     {
         var text = File.ReadAllText(Path.Combine(DaemonProgram.RepositoryRoot, document));
         var section = text[text.IndexOf(heading, StringComparison.Ordinal)..];
         var end = section.IndexOf("\n## ", StringComparison.Ordinal);
-        return Fence().Matches(end < 0 ? section : section[..end]).Select(static block => (block.Groups["language"].Value, block.Groups["text"].Value));
+        return CodeFence().Matches(end < 0 ? section : section[..end]).Select(static block => (block.Groups["language"].Value, block.Groups["text"].Value));
     }
 
     private string Prepare()
     {
-        LeadToNoRegistry();
-        var folder = Path.Combine(_above, "hello");
-        var commands = CommandsOf("README.md", ReadmeTests.FirstProgram)[0].Replace("/tmp/hello", folder, StringComparison.Ordinal);
+        WriteOfflineNuGetConfig();
+        var folder = Path.Combine(_parentFolder, "hello");
+        var commands = ReadCommands("README.md", ReadmeTests.GroupExampleHeading)[0].Replace("/tmp/hello", folder, StringComparison.Ordinal);
         var (code, output, error) = Command.Execute("env", BuildLimit, "-C", DaemonProgram.RepositoryRoot, "MSBUILDDISABLENODEREUSE=1", "bash", "-euc", commands);
         Assert.True(code == 0, output + error);
         return folder;
@@ -54,16 +54,16 @@ public sealed partial class ReadmeFolder : IDisposable
 
     // Writes a nuget.config into the parent of the project folder, so that no registry is contacted. The SDK package's dependencies come from the test build's package cache.
     // The SDK package itself comes from the freshly built source (under the name that the README's command gives it), never from a copy unpacked earlier on this host.
-    private void LeadToNoRegistry()
+    private void WriteOfflineNuGetConfig()
     {
-        var built = Environment.GetEnvironmentVariable("NUGET_PACKAGES") is { Length: > 0 } named
-            ? named
+        var packageCache = Environment.GetEnvironmentVariable("NUGET_PACKAGES") is { Length: > 0 } configuredPath
+            ? configuredPath
             : Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
-        File.WriteAllText(Path.Combine(_above, "nuget.config"), $"""
+        File.WriteAllText(Path.Combine(_parentFolder, "nuget.config"), $"""
             <configuration>
-              <config><add key="globalPackagesFolder" value="{Path.Combine(_above, "unpacked")}" /></config>
+              <config><add key="globalPackagesFolder" value="{Path.Combine(_parentFolder, "unpacked")}" /></config>
               <fallbackPackageFolders><clear /></fallbackPackageFolders>
-              <packageSources><clear /><add key="built" value="{built}" /></packageSources>
+              <packageSources><clear /><add key="built" value="{packageCache}" /></packageSources>
               <packageSourceMapping>
                 <clear />
                 <packageSource key="built"><package pattern="*" /></packageSource>
@@ -74,7 +74,7 @@ public sealed partial class ReadmeFolder : IDisposable
     }
 
     [GeneratedRegex("(?ms)^```(?<language>[a-z]*)\n(?<text>.*?)^```$")]
-    private static partial Regex Fence();
+    private static partial Regex CodeFence();
 
     [GeneratedRegex(@"/tmp/membership-demo\.\S+/n1\.sock")]
     private static partial Regex DemoSocket();

@@ -8,50 +8,50 @@ namespace Membership.Samples.Tests;
 public sealed class ReadmeTests(SampleCluster cluster, ReadmeFolder folder) : IClassFixture<SampleCluster>, IClassFixture<ReadmeFolder>
 {
     /// <summary>The README heading above the example that joins a group.</summary>
-    public const string FirstProgram = "## From C#";
+    public const string GroupExampleHeading = "## From C#";
 
-    private const string SecondProgram = "## A lock for the whole cluster";
+    private const string LockExampleHeading = "## A lock for the whole cluster";
 
     [Fact]
-    public async Task Program_of_the_readme_has_ten_lines_at_most_joins_a_group_and_prints_messages()
+    public async Task Readme_group_example_has_at_most_ten_lines_joins_a_group_and_prints_messages()
     {
-        var program = ReadmeFolder.ProgramOf("README.md", FirstProgram);
+        var program = ReadmeFolder.ReadProgram("README.md", GroupExampleHeading);
         Assert.True(program.Split('\n').Length <= 10, program);
-        var commands = ReadmeFolder.CommandsOf("README.md", FirstProgram);
+        var commands = ReadmeFolder.ReadCommands("README.md", GroupExampleHeading);
         Assert.Equal(2, commands.Length);   // one block before the program and one after it
 
         await using var first = folder.Start("hello.cs", program, commands[1], cluster.Socket(1));
-        await first.PrintsAsync("its own message", line => OwnMessage(1).IsMatch(line));
+        await first.WaitForLineAsync("its own message", line => HelloFromNode(1).IsMatch(line));
         await using var second = folder.Start("hello.cs", program, commands[1], cluster.Socket(2));
-        await first.PrintsAsync("the other's message", line => OwnMessage(2).IsMatch(line));
-        await second.PrintsAsync("its own message", line => OwnMessage(2).IsMatch(line));
+        await first.WaitForLineAsync("the other's message", line => HelloFromNode(2).IsMatch(line));
+        await second.WaitForLineAsync("its own message", line => HelloFromNode(2).IsMatch(line));
     }
 
     [Fact]
-    public async Task Program_of_the_readme_waits_for_its_lock_until_the_other_one_has_done_its_work()
+    public async Task Readme_lock_example_waits_until_the_other_instance_releases_the_lock()
     {
-        var (program, command) = (ReadmeFolder.ProgramOf("README.md", SecondProgram), ReadmeFolder.CommandsOf("README.md", SecondProgram)[0]);
+        var (program, command) = (ReadmeFolder.ReadProgram("README.md", LockExampleHeading), ReadmeFolder.ReadCommands("README.md", LockExampleHeading)[0]);
 
         await using var first = folder.Start("orders.cs", program, command, cluster.Socket(1));
-        await first.PrintsAsync("its token", static line => TokenOf(line) > 0);
+        await first.WaitForLineAsync("its token", static line => ParseFencingToken(line) > 0);
         await using var second = folder.Start("orders.cs", program, command, cluster.Socket(2));
-        await cluster.WaitsForLockAsync("orders");
+        await cluster.WaitForLockWaiterAsync("orders");
         Assert.Empty(second.Lines);
-        await first.TypeAsync("");
-        await second.PrintsAsync("its token", static line => TokenOf(line) > 0);
+        await first.WriteLineAsync("");
+        await second.WaitForLineAsync("its token", static line => ParseFencingToken(line) > 0);
 
-        Assert.True(TokenOf(second.Lines[^1]) > TokenOf(first.Lines[^1]), second.Lines[^1]);
+        Assert.True(ParseFencingToken(second.Lines[^1]) > ParseFencingToken(first.Lines[^1]), second.Lines[^1]);
     }
 
     [Fact]
-    public void Program_of_the_package_is_that_of_the_readme()
+    public void Package_readme_shows_the_same_example_as_the_main_readme()
     {
-        var withoutDirectives = string.Join('\n', ReadmeFolder.ProgramOf("README.md", FirstProgram).Split('\n').Where(static line => !line.StartsWith("#:", StringComparison.Ordinal)));
+        var withoutDirectives = string.Join('\n', ReadmeFolder.ReadProgram("README.md", GroupExampleHeading).Split('\n').Where(static line => !line.StartsWith("#:", StringComparison.Ordinal)));
 
-        Assert.Equal(withoutDirectives, ReadmeFolder.ProgramOf("src/Client/PACKAGE.md", ""));
+        Assert.Equal(withoutDirectives, ReadmeFolder.ReadProgram("src/Client/PACKAGE.md", ""));
     }
 
-    private static Regex OwnMessage(int node) => new($"^n{node}/[0-9]+\\.[0-9]+: hello$");
+    private static Regex HelloFromNode(int node) => new($"^n{node}/[0-9]+\\.[0-9]+: hello$");
 
-    private static ulong TokenOf(string line) => line.StartsWith("mine, with token ", StringComparison.Ordinal) ? ulong.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture) : 0;
+    private static ulong ParseFencingToken(string line) => line.StartsWith("mine, with token ", StringComparison.Ordinal) ? ulong.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture) : 0;
 }

@@ -7,7 +7,7 @@ namespace Membership.Samples.Tests;
 /// <summary>A cluster of three daemons that all tests of a class share.</summary>
 public sealed class SampleCluster : IAsyncLifetime, IAsyncDisposable
 {
-    private readonly LoopbackCluster _daemons = new(moreConfiguration: "resources:\n  - { name: report, type: consumer, stop_timeout: 5s }\n");
+    private readonly LoopbackCluster _daemons = new(extraConfiguration: "resources:\n  - { name: report, type: consumer, stop_timeout: 5s }\n");
 
     /// <summary>The daemons' temporary folder, which is deleted with the cluster.</summary>
     public string Folder => _daemons.Folder;
@@ -19,12 +19,12 @@ public sealed class SampleCluster : IAsyncLifetime, IAsyncDisposable
     public void Kill(int node) => _daemons.Kill(node);
 
     /// <summary>Runs an action while a daemon is suspended by a signal, then resumes the daemon and waits until it has rejoined.</summary>
-    public async Task WhileFrozenAsync(int node, Func<Task> act)
+    public async Task WhileFrozenAsync(int node, Func<Task> action)
     {
         _daemons.Daemon(node).Pause();
         try
         {
-            await act();
+            await action();
         }
         finally
         {
@@ -35,13 +35,13 @@ public sealed class SampleCluster : IAsyncLifetime, IAsyncDisposable
     }
 
     /// <summary>Waits until some client is queued for the lock.</summary>
-    public async Task WaitsForLockAsync(string name)
+    public async Task WaitForLockWaiterAsync(string name)
     {
         await using var client = MembershipClient.Create(new MembershipClientOptions { Endpoint = Socket(3) });
-        await Eventually.HoldsAsync($"a client waiting for the lock {name}", TimeSpan.FromSeconds(60), async () => (await client.Locks.ListAsync(name)).Locks.Any(static known => known.Waiting.Count > 0));
+        await Eventually.HoldsAsync($"a client waiting for the lock {name}", TimeSpan.FromSeconds(60), async () => (await client.Locks.ListAsync(name)).Locks.Any(static listedLock => listedLock.Waiting.Count > 0));
     }
 
-    public Task FormAsync() => _daemons.FormAsync();
+    public Task FormAsync() => _daemons.WaitForQuorateViewAsync();
 
     public Task InitializeAsync() => _daemons.StartAllAsync();
 

@@ -7,16 +7,16 @@ namespace Membership.Testing.Tests;
 
 public sealed class TestClusterTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(30);
 
     [Fact]
     public async Task Members_on_all_nodes_get_the_same_messages_in_the_same_order()
     {
         await using var cluster = await TestCluster.StartAsync(3);
         var groups = new List<ProcessGroup>();
-        foreach (int node in cluster.Nodes) groups.Add(await cluster.Client(node).JoinAsync("orders").WaitAsync(Patience));
+        foreach (int node in cluster.Nodes) groups.Add(await cluster.Client(node).JoinAsync("orders").WaitAsync(TestTimeout));
 
-        await Task.WhenAll(groups.SelectMany((group, index) => Enumerable.Range(0, 20).Select(number => group.SendAsync(Bytes($"{index}.{number}"))))).WaitAsync(Patience);
+        await Task.WhenAll(groups.SelectMany((group, index) => Enumerable.Range(0, 20).Select(number => group.SendAsync(Bytes($"{index}.{number}"))))).WaitAsync(TestTimeout);
         var seen = new List<List<GroupUpdate>>();
         foreach (var group in groups) seen.Add(await ReadUntilAsync(group, updates => updates.OfType<GroupUpdate.Message>().Count() == 60));
 
@@ -27,7 +27,7 @@ public sealed class TestClusterTests
     }
 
     [Fact]
-    public async Task Partition_leaves_one_side_quorate_and_healing_brings_them_together()
+    public async Task Only_the_majority_partition_stays_quorate_and_healing_merges_the_partitions()
     {
         await using var cluster = await TestCluster.StartAsync(3);
         await using var one = await cluster.Client(1).JoinAsync("orders");
@@ -40,7 +40,7 @@ public sealed class TestClusterTests
         Assert.Equal((false, true, true), (cluster.IsQuorate(1), cluster.IsQuorate(2), cluster.IsQuorate(3)));
         Assert.False((await cluster.Client(1).GetQuorumAsync()).Quorate);
         Assert.Equal([2, 3], cluster.Members(2));
-        await two.SendAsync(Bytes("without one"), DeliveryLevel.Safe).WaitAsync(Patience);
+        await two.SendAsync(Bytes("without one"), DeliveryLevel.Safe).WaitAsync(TestTimeout);
         var seen = await ReadUntilAsync(three, updates => updates[^1] is GroupUpdate.Message);
         var loss = Assert.IsType<GroupUpdate.MembersChanged>(seen[^2]);
         Assert.Equal((GroupReason.NodeDown, one.Self), (loss.Reason, Assert.Single(loss.Left)));
@@ -54,7 +54,7 @@ public sealed class TestClusterTests
     }
 
     [Fact]
-    public async Task A_side_may_act_alone_only_after_the_time_of_the_view_before_it()
+    public async Task Majority_partition_gets_exclusive_time_only_after_the_earlier_leases_have_expired()
     {
         await using var cluster = await TestCluster.StartAsync(3);
         await cluster.AdvanceAsync(TimeSpan.FromSeconds(5));
@@ -69,7 +69,7 @@ public sealed class TestClusterTests
     }
 
     [Fact]
-    public async Task Crash_is_seen_by_the_others_and_its_own_client_comes_back_after_the_start()
+    public async Task Other_nodes_detect_a_crash_and_the_crashed_nodes_client_rejoins_after_a_restart()
     {
         await using var cluster = await TestCluster.StartAsync(3);
         await using var one = await cluster.Client(1).JoinAsync("orders");
@@ -85,17 +85,17 @@ public sealed class TestClusterTests
 
         Assert.Equal(MembershipReason.Unavailable, ((GroupUpdate.Interrupted)lost[^1]).Cause.Reason);
         Assert.NotEmpty(back);
-        await three.SendAsync(Bytes("back")).WaitAsync(Patience);
+        await three.SendAsync(Bytes("back")).WaitAsync(TestTimeout);
         await ReadUntilAsync(one, updates => updates[^1] is GroupUpdate.Message { Text: "back" });
     }
 
     [Fact]
-    public async Task Watches_tell_views_and_quorum_of_their_node()
+    public async Task Watches_report_the_view_and_quorum_changes_of_their_node()
     {
         await using var cluster = await TestCluster.StartAsync(5);
         await using var views = cluster.Client(1).WatchViewsAsync().GetAsyncEnumerator();
         await using var quorum = cluster.Client(1).WatchQuorumAsync().GetAsyncEnumerator();
-        Assert.True(await views.MoveNextAsync().AsTask().WaitAsync(Patience));
+        Assert.True(await views.MoveNextAsync().AsTask().WaitAsync(TestTimeout));
         Assert.Equal(5, views.Current.Members.Count);
 
         cluster.Stop(5);
@@ -103,14 +103,14 @@ public sealed class TestClusterTests
         cluster.Crash(3);
         await cluster.SettleAsync();
 
-        while (views.Current.Transitional || views.Current.Members.Count != 2) Assert.True(await views.MoveNextAsync().AsTask().WaitAsync(Patience));
-        do Assert.True(await quorum.MoveNextAsync().AsTask().WaitAsync(Patience));
+        while (views.Current.Transitional || views.Current.Members.Count != 2) Assert.True(await views.MoveNextAsync().AsTask().WaitAsync(TestTimeout));
+        do Assert.True(await quorum.MoveNextAsync().AsTask().WaitAsync(TestTimeout));
         while (quorum.Current.Quorate);
         Assert.Equal((2UL, 3UL), (quorum.Current.Votes, quorum.Current.VotesNeeded));
     }
 
     [Fact]
-    public async Task Time_moves_only_when_told_and_far_in_no_time()
+    public async Task Virtual_time_advances_only_on_request_and_can_skip_minutes()
     {
         await using var cluster = await TestCluster.StartAsync(3);
         var before = cluster.Now;
@@ -126,7 +126,7 @@ public sealed class TestClusterTests
     [Theory]
     [InlineData(1)]
     [InlineData(7)]
-    public async Task Same_seed_and_calls_give_the_same_course_of_events(int seed)
+    public async Task Same_seed_and_calls_give_the_same_receipts_and_virtual_time(int seed)
     {
         Assert.Equal(await RunAsync(seed), await RunAsync(seed));
 
@@ -143,7 +143,7 @@ public sealed class TestClusterTests
     }
 
     [Fact]
-    public async Task Message_to_a_node_that_crashes_is_a_typed_failure()
+    public async Task On_a_crashed_node_a_pending_send_can_be_cancelled_and_calls_fail_transiently()
     {
         await using var cluster = await TestCluster.StartAsync(2);
         await using var client = cluster.NewClient(2);
@@ -155,14 +155,14 @@ public sealed class TestClusterTests
         var waiting = group.SendAsync(Bytes("a"), cancellationToken: cancel.Token);
         await cancel.CancelAsync();
 
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting.WaitAsync(Patience));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting.WaitAsync(TestTimeout));
         var unreachable = await Assert.ThrowsAsync<MembershipException>(() => client.GetQuorumAsync());
         Assert.True(unreachable.IsTransient);
     }
 
     /// <summary>An example of a user's own test. It runs the sample's replicated cache through a network partition.</summary>
     [Fact]
-    public async Task Replicas_of_the_sample_agree_again_after_a_split()
+    public async Task Replicas_of_the_sample_converge_after_a_partition_heals()
     {
         await using var cluster = await TestCluster.StartAsync(3);
         var members = new List<(ProcessGroup Group, Replica Replica)>();
@@ -181,12 +181,12 @@ public sealed class TestClusterTests
         await cluster.SettleAsync();
 
         // After the merge, the state of the partition with the first member wins.
-        await Task.WhenAll(members.Select(member => ApplyUntilAsync(member, "a=1 b=alone", members: 3))).WaitAsync(Patience);
+        await Task.WhenAll(members.Select(member => ApplyUntilAsync(member, "a=1 b=alone", members: 3))).WaitAsync(TestTimeout);
     }
 
     private static async Task ApplyUntilAsync((ProcessGroup Group, Replica Replica) member, string state, int members = 0)
     {
-        using var limit = new CancellationTokenSource(Patience);
+        using var limit = new CancellationTokenSource(TestTimeout);
         await foreach (var update in member.Group.ReadAllAsync(limit.Token))
         {
             if (member.Replica.Apply(update) is { } snapshot) await (await member.Group.PostAsync(System.Text.Json.JsonSerializer.SerializeToUtf8Bytes(snapshot)));
@@ -203,7 +203,7 @@ public sealed class TestClusterTests
 
     private static async Task<List<GroupUpdate>> ReadUntilAsync(ProcessGroup group, Func<List<GroupUpdate>, bool> condition)
     {
-        using var limit = new CancellationTokenSource(Patience);
+        using var limit = new CancellationTokenSource(TestTimeout);
         var updates = new List<GroupUpdate>();
         await foreach (var update in group.ReadAllAsync(limit.Token))
         {

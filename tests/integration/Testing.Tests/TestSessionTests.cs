@@ -10,10 +10,10 @@ namespace Membership.Testing.Tests;
 /// <summary>Tests that a test cluster rejects group requests with the same error codes as the daemon, because users' tests depend on those codes.</summary>
 public sealed class TestSessionTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(30);
 
     [Fact]
-    public async Task Message_without_a_membership_is_refused_beside_its_failed_receipt()
+    public async Task Send_without_joining_gets_a_failure_receipt_and_a_NOT_JOINED_rejection()
     {
         await using var cluster = await TestCluster.StartAsync(1);
         using var session = await OpenAsync(cluster);
@@ -27,7 +27,7 @@ public sealed class TestSessionTests
     }
 
     [Fact]
-    public async Task Leave_of_a_group_that_was_not_joined_is_refused()
+    public async Task Leaving_a_group_that_was_not_joined_is_rejected()
     {
         await using var cluster = await TestCluster.StartAsync(1);
         using var session = await OpenAsync(cluster);
@@ -38,7 +38,7 @@ public sealed class TestSessionTests
     }
 
     [Fact]
-    public async Task Second_join_of_one_session_is_refused_with_the_daemons_word()
+    public async Task Second_join_of_a_group_in_one_session_is_rejected_with_ALREADY_JOINED()
     {
         await using var cluster = await TestCluster.StartAsync(1);
         using var session = await OpenAsync(cluster);
@@ -53,22 +53,22 @@ public sealed class TestSessionTests
     }
 
     [Fact]
-    public async Task Name_that_cannot_be_used_is_refused_with_the_rule_it_breaks()
+    public async Task Invalid_group_name_is_rejected_with_the_rule_that_it_violates()
     {
         await using var cluster = await TestCluster.StartAsync(1);
 
-        var refused = await Assert.ThrowsAsync<MembershipException>(() => cluster.Client(1).JoinAsync("two\nlines").WaitAsync(Patience));
+        var refused = await Assert.ThrowsAsync<MembershipException>(() => cluster.Client(1).JoinAsync("two\nlines").WaitAsync(TestTimeout));
 
         Assert.Equal((MembershipReason.Invalid, "GROUP_NAME", false), (refused.Reason, refused.Word, refused.IsTransient));
         Assert.Contains("contains a control character (U+000A) at position 4", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Every_refusal_of_a_join_is_that_of_the_daemon()
+    public async Task Test_cluster_rejects_every_invalid_join_exactly_like_the_daemon()
     {
         await using var cluster = await TestCluster.StartAsync(1);
 
-        await SessionRefusals.HoldAsync(new GroupService.GroupServiceClient(cluster.CreateCallInvoker(1)));
+        await SessionRefusals.AssertJoinRejectionsAsync(new GroupService.GroupServiceClient(cluster.CreateCallInvoker(1)));
     }
 
     private static async Task<AsyncDuplexStreamingCall<GroupRequest, GroupResponse>> OpenAsync(TestCluster cluster)
@@ -81,7 +81,7 @@ public sealed class TestSessionTests
 
     private static async Task<GroupEvent> NextAsync(AsyncDuplexStreamingCall<GroupRequest, GroupResponse> session)
     {
-        Assert.True(await session.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Patience), "the session ended");
+        Assert.True(await session.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(TestTimeout), "the session ended");
         return Assert.Single(session.ResponseStream.Current.Events);
     }
 }

@@ -5,7 +5,7 @@ using Membership.Totem;
 namespace Membership.Invariants;
 
 /// <summary>A group membership as it was requested on the member's own node.</summary>
-internal sealed class RequestRecord(GroupMember member, string group)
+internal sealed class JoinRequestRecord(GroupMember member, string group)
 {
     /// <summary>The slot assigned to the membership, or 0 until the join request has returned.</summary>
     public uint Slot { get; set; }
@@ -14,11 +14,11 @@ internal sealed class RequestRecord(GroupMember member, string group)
 
     public string Group { get; } = group;
 
-    public bool IsLeaveAsked { get; set; }
+    public bool IsLeaveRequested { get; set; }
 
     public bool IsSessionEnded { get; set; }
 
-    public bool IsWanted => !IsLeaveAsked && !IsSessionEnded;
+    public bool IsActive => !IsLeaveRequested && !IsSessionEnded;
 }
 
 /// <summary>A group message as it was accepted on the sender's node.</summary>
@@ -77,25 +77,25 @@ internal sealed class GroupEpoch(IncarnationRecord owner, RingRecord ring, HashS
     public HashSet<ViewMember> Known { get; } = known;
 
     /// <summary>Whether the owner observed a group member on a node that it did not know when the view began. This implies that all join lists had arrived.</summary>
-    public bool HasForeign { get; set; }
+    public bool HasSeenUnknownNode { get; set; }
 
     /// <summary>Whether the owner reported that it knew the group members of all nodes when the regular view ended.</summary>
-    public bool KnowsAll { get; set; }
+    public bool HasAllJoinLists { get; set; }
 
     /// <summary>Whether the owner observed a totally ordered group event (a join, a leave or a message) in this view.</summary>
-    public bool HasOrdered { get; set; }
+    public bool HasOrderedEvent { get; set; }
 
     /// <summary>The groups that still contain members on nodes that left the view.</summary>
-    public HashSet<string> Lost { get; } = [];
+    public HashSet<string> GroupsAwaitingNodeDown { get; } = [];
 
     /// <summary>The groups whose NodeUp event has been reported in this view.</summary>
-    public HashSet<string> Up { get; } = [];
+    public HashSet<string> GroupsWithNodeUp { get; } = [];
 
     /// <summary>For each other ring member, the hashes of the events that both it and the owner must observe in this order.</summary>
-    public Dictionary<NodeId, List<ulong>> Shared { get; } = [];
+    public Dictionary<NodeId, List<ulong>> SharedEvents { get; } = [];
 
-    /// <summary>The lengths of the lists in <see cref="Shared"/> when the regular view ended.</summary>
-    public Dictionary<NodeId, int>? AtTransitional { get; set; }
+    /// <summary>The lengths of the lists in <see cref="SharedEvents"/> when the regular view ended.</summary>
+    public Dictionary<NodeId, int>? SharedCountsAtTransitional { get; set; }
 
     /// <summary>A hash of the members of all groups at the end of the epoch.</summary>
     public ulong MembersHash { get; set; }
@@ -113,17 +113,17 @@ internal sealed class GroupEpoch(IncarnationRecord owner, RingRecord ring, HashS
 /// <summary>The group history of one incarnation: the requests of its sessions and the events that it observed.</summary>
 internal sealed class GroupRecord
 {
-    public Dictionary<uint, RequestRecord> Requests { get; } = [];
+    public Dictionary<uint, JoinRequestRecord> Requests { get; } = [];
 
     /// <summary>The join requests for each session and group, oldest first.</summary>
-    public Dictionary<(GroupMember Member, string Group), List<RequestRecord>> ByMember { get; } = [];
+    public Dictionary<(GroupMember Member, string Group), List<JoinRequestRecord>> ByMember { get; } = [];
 
     public Dictionary<ulong, GroupSendRecord> Sent { get; } = [];
 
     public Dictionary<string, GroupState> Groups { get; } = [];
 
     /// <summary>The counter of the last delivered group message, by index of the sending incarnation.</summary>
-    public Dictionary<int, ulong> Last { get; } = [];
+    public Dictionary<int, ulong> LastCounterBySender { get; } = [];
 
     public GroupEpoch? Epoch { get; set; }
 

@@ -8,31 +8,31 @@ public sealed partial class HistoryChecker
     /// <summary>Checks the invariants that require the complete history. Call once, after the last event.</summary>
     public void Finish(HistoryEnding ending)
     {
-        CheckTransitionalMembersMoved();
+        CheckTransitionalViewsInstalled();
         CheckInstallOrder();
         CheckAcyclic();
         CheckCausality();
-        foreach (var ring in _rings.Values) CheckDuties(ring, ending.IsQuiesced);
+        foreach (var ring in _rings.Values) CheckDeliveryObligations(ring, ending.IsQuiesced);
         FinishGroups(ending.IsQuiesced);
-        if (ending.CalmSince is { } since) CheckCalm(since);
+        if (ending.StableSince is { } since) CheckNoSpuriousViews(since);
         if (!ending.IsQuiesced) return;
-        CheckEverybodyEntered();
+        CheckAllMembersInstalled();
         CheckTermination();
         if (ending.Cliques is { } cliques) CheckCliques(cliques);
     }
 
-    private IEnumerable<IncarnationRecord> Healthy => _incarnations.Where(node => node.IsObserved && node.Stopped is null);
+    private IEnumerable<IncarnationRecord> HealthyNodes => _incarnations.Where(node => node.IsObserved && node.Stopped is null);
 
     /// <summary>Checks I10: a member of a transitional view that enters the following ring must have installed that transitional view.</summary>
-    private void CheckTransitionalMembersMoved()
+    private void CheckTransitionalViewsInstalled()
     {
-        foreach (var view in _views.Values.Where(view => view.Id.IsTransitional).OrderBy(view => view.Graph))
+        foreach (var view in _views.Values.Where(view => view.Id.IsTransitional).OrderBy(view => view.GraphIndex))
         {
             if (!_rings.TryGetValue(view.Id.Ring, out var next)) continue;
-            foreach (var node in view.Members.Select(Incarnation))
+            foreach (var node in view.Members.Select(GetOrAddIncarnation))
             {
                 if (node.JoinsLate || node.EpochOf(next) is not { } entered || view.InstalledBy.Contains(node.Index)) continue;
-                Broken("I10", $"{view} includes {node}, which entered ring {entered.Ring.Id} without installing that view");
+                ReportViolation("I10", $"{view} includes {node}, which entered ring {entered.Ring.Id} without installing that view");
             }
         }
     }
@@ -40,30 +40,30 @@ public sealed partial class HistoryChecker
     /// <summary>Checks I12: two nodes that install the same two views install them in the same order.</summary>
     private void CheckInstallOrder()
     {
-        var places = new Dictionary<int, int>();
+        var positions = new Dictionary<int, int>();
         for (var first = 0; first < _incarnations.Count; first++)
         {
-            places.Clear();
-            foreach (var happened in _incarnations[first].Events)
+            positions.Clear();
+            foreach (var historyEvent in _incarnations[first].Events)
             {
-                if (happened.Kind == HistoryEventKind.View) places.TryAdd(happened.Subject, places.Count);
+                if (historyEvent.Kind == HistoryEventKind.View) positions.TryAdd(historyEvent.Subject, positions.Count);
             }
-            for (var second = first + 1; second < _incarnations.Count; second++) CompareInstalls(_incarnations[first], places, _incarnations[second]);
+            for (var second = first + 1; second < _incarnations.Count; second++) CompareInstalls(_incarnations[first], positions, _incarnations[second]);
         }
     }
 
-    private void CompareInstalls(IncarnationRecord first, Dictionary<int, int> places, IncarnationRecord second)
+    private void CompareInstalls(IncarnationRecord first, Dictionary<int, int> positions, IncarnationRecord second)
     {
         var (highest, highestView) = (-1, -1);
-        foreach (var happened in second.Events)
+        foreach (var historyEvent in second.Events)
         {
-            if (happened.Kind != HistoryEventKind.View || !places.TryGetValue(happened.Subject, out var place)) continue;
-            if (place < highest)
+            if (historyEvent.Kind != HistoryEventKind.View || !positions.TryGetValue(historyEvent.Subject, out var position)) continue;
+            if (position < highest)
             {
-                Broken("I12", $"{second} installed {_graph[highestView]} before {_graph[happened.Subject]}, but {first} installed them in the opposite order");
+                ReportViolation("I12", $"{second} installed {_graph[highestView]} before {_graph[historyEvent.Subject]}, but {first} installed them in the opposite order");
                 return;
             }
-            (highest, highestView) = (place, happened.Subject);
+            (highest, highestView) = (position, historyEvent.Subject);
         }
     }
 
@@ -76,15 +76,15 @@ public sealed partial class HistoryChecker
         foreach (var node in _incarnations)
         {
             var last = -1;
-            foreach (var happened in node.Events)
+            foreach (var historyEvent in node.Events)
             {
-                if (happened.Kind is not (HistoryEventKind.Deliver or HistoryEventKind.View)) continue;
-                if (last >= 0 && last != happened.Subject && edges.Add((last, happened.Subject)))
+                if (historyEvent.Kind is not (HistoryEventKind.Deliver or HistoryEventKind.View)) continue;
+                if (last >= 0 && last != historyEvent.Subject && edges.Add((last, historyEvent.Subject)))
                 {
-                    (outgoing[last] ??= []).Add(happened.Subject);
-                    incoming[happened.Subject]++;
+                    (outgoing[last] ??= []).Add(historyEvent.Subject);
+                    incoming[historyEvent.Subject]++;
                 }
-                last = happened.Subject;
+                last = historyEvent.Subject;
             }
         }
         var ready = new Stack<int>(Enumerable.Range(0, _graph.Count).Where(vertex => incoming[vertex] == 0));
@@ -98,12 +98,12 @@ public sealed partial class HistoryChecker
             }
         }
         if (sorted == _graph.Count) return;
-        var cycle = Cycle(incoming, outgoing);
-        Broken("I16", $"no total order of events is consistent with all nodes: found a cycle of {cycle.Length} events", [.. cycle.Take(20)]);
+        var cycle = FindCycle(incoming, outgoing);
+        ReportViolation("I16", $"no total order of events is consistent with all nodes: found a cycle of {cycle.Length} events", [.. cycle.Take(20)]);
     }
 
     /// <summary>Finds a cycle among the vertices that the topological sort left over, by following edges backwards until a vertex repeats.</summary>
-    private string[] Cycle(int[] incoming, List<int>?[] outgoing)
+    private string[] FindCycle(int[] incoming, List<int>?[] outgoing)
     {
         var before = new Dictionary<int, int>();
         for (var vertex = 0; vertex < incoming.Length; vertex++)
@@ -131,101 +131,101 @@ public sealed partial class HistoryChecker
     {
         foreach (var sender in _incarnations)
         {
-            foreach (var reader in _incarnations)
+            foreach (var receiver in _incarnations)
             {
-                if (sender == reader) continue;
-                for (var i = 0; i < reader.Epochs.Count - 1; i++)
+                if (sender == receiver) continue;
+                for (var i = 0; i < receiver.Epochs.Count - 1; i++)
                 {
-                    var epoch = reader.Epochs[i];
+                    var epoch = receiver.Epochs[i];
                     if (epoch.IsPartial || sender.EpochOf(epoch.Ring) is not { IsPartial: false } seen) continue;
-                    if (!ReadsLaterMessage(reader, i, sender)) continue;
-                    CheckSeen(seen, epoch);
+                    if (!DeliversLaterMessage(receiver, i, sender)) continue;
+                    CheckCausalPredecessors(seen, epoch);
                 }
             }
         }
     }
 
-    private static bool ReadsLaterMessage(IncarnationRecord reader, int epoch, IncarnationRecord sender)
+    private static bool DeliversLaterMessage(IncarnationRecord receiver, int epoch, IncarnationRecord sender)
     {
-        var first = sender.Epochs.FindIndex(own => own.Ring == reader.Epochs[epoch].Ring);
-        for (var later = epoch + 1; later < reader.Epochs.Count; later++)
+        var first = sender.Epochs.FindIndex(own => own.Ring == receiver.Epochs[epoch].Ring);
+        for (var later = epoch + 1; later < receiver.Epochs.Count; later++)
         {
-            var ring = reader.Epochs[later].Ring;
+            var ring = receiver.Epochs[later].Ring;
             if (sender.Epochs.FindIndex(own => own.Ring == ring) <= first) continue;
             foreach (var message in ring.Order)
             {
-                if (message.Sender == sender && message.DeliveredBy.Contains(reader.Index)) return true;
+                if (message.Sender == sender && message.DeliveredBy.Contains(receiver.Index)) return true;
             }
         }
         return false;
     }
 
-    private void CheckSeen(Epoch seen, Epoch epoch)
+    private void CheckCausalPredecessors(Epoch seen, Epoch epoch)
     {
-        if (seen.Count == epoch.Count && seen.Chain == epoch.Chain) return;
+        if (seen.Count == epoch.Count && seen.DeliveryHash == epoch.DeliveryHash) return;
         foreach (var message in seen.Ring.Order)
         {
             if (!message.DeliveredBy.Contains(seen.Owner.Index) || message.DeliveredBy.Contains(epoch.Owner.Index)) continue;
             if (epoch.Transitional?.MemberSet.Contains(message.Sender.Index) != true) continue;
-            Broken("I21", $"{epoch.Owner} delivered a message that {seen.Owner} sent after {message}, but not {message} itself, although its sender is in the transitional view", Who(message));
+            ReportViolation("I21", $"{epoch.Owner} delivered a message that {seen.Owner} sent after {message}, but not {message} itself, although its sender is in the transitional view", DescribeDeliveries(message));
             return;
         }
     }
 
     /// <summary>Checks I25 and I28: if a message was delivered in a view that includes a node, and that node is obliged to deliver it, the node must deliver it or stop.</summary>
-    private void CheckDuties(RingRecord ring, bool isQuiesced)
+    private void CheckDeliveryObligations(RingRecord ring, bool isQuiesced)
     {
         foreach (var epoch in ring.Epochs)
         {
             var owner = epoch.Owner;
             if (epoch.IsPartial || !owner.IsObserved || (!epoch.IsClosed && (!isQuiesced || owner.Stopped is not null))) continue;
             var start = epoch.FirstSkipped >= 0 ? epoch.FirstSkipped : Math.Max(epoch.Position, 0);
-            for (var place = start; place < ring.Order.Count; place++)
+            for (var position = start; position < ring.Order.Count; position++)
             {
-                var message = ring.Order[place];
-                if (message.DeliveredBy.Contains(owner.Index) || !CheckDuty(epoch, message)) continue;
+                var message = ring.Order[position];
+                if (message.DeliveredBy.Contains(owner.Index) || !ReportIfObliged(epoch, message)) continue;
                 break;
             }
         }
     }
 
-    private bool CheckDuty(Epoch epoch, MessageRecord message)
+    private bool ReportIfObliged(Epoch epoch, MessageRecord message)
     {
         var owner = epoch.Owner;
         if (message.Level == DeliveryLevel.Safe && message.InRegular)
         {
-            Broken("I25", $"{owner} did not deliver safe {message}, although it was a member of {epoch.Ring.Regular}, in which the message was delivered", Who(message));
+            ReportViolation("I25", $"{owner} did not deliver safe {message}, although it was a member of {epoch.Ring.Regular}, in which the message was delivered", DescribeDeliveries(message));
             return true;
         }
         if (message.InTransitional?.Find(view => view.MemberSet.Contains(owner.Index) && view != epoch.Transitional) is not { } elsewhere) return false;
-        var rule = message.Level == DeliveryLevel.Safe ? "I25" : "I28";
-        Broken(rule, $"{owner} is a member of {elsewhere}, in which {message} was delivered, but did not deliver it in {epoch.Transitional?.ToString() ?? "its ring"}", Who(message));
+        var invariant = message.Level == DeliveryLevel.Safe ? "I25" : "I28";
+        ReportViolation(invariant, $"{owner} is a member of {elsewhere}, in which {message} was delivered, but did not deliver it in {epoch.Transitional?.ToString() ?? "its ring"}", DescribeDeliveries(message));
         return true;
     }
 
-    private void CheckCalm(long since)
+    private void CheckNoSpuriousViews(long since)
     {
         foreach (var node in _incarnations)
         {
-            foreach (var happened in node.Events)
+            foreach (var historyEvent in node.Events)
             {
-                if (happened.Kind != HistoryEventKind.View || happened.At <= since) continue;
-                Broken("I15", $"{node} installed {_graph[happened.Subject]} {(happened.At - since) / 1e6:F0} ms after the last event that could justify a view change");
+                if (historyEvent.Kind != HistoryEventKind.View || historyEvent.At <= since) continue;
+                ReportViolation("I15", $"{node} installed {_graph[historyEvent.Subject]} {(historyEvent.At - since) / 1e6:F0} ms after the last event that could justify a view change");
                 return;
             }
         }
     }
 
     /// <summary>Checks I13: no node remains in a view that one of the view's healthy members never installs.</summary>
-    private void CheckEverybodyEntered()
+    private void CheckAllMembersInstalled()
     {
-        foreach (var node in Healthy)
+        foreach (var node in HealthyNodes)
         {
             if (node.Epoch is not { Ring.Regular: { } view }) continue;
-            foreach (var member in view.Members.Select(Incarnation))
+            foreach (var member in view.Members.Select(GetOrAddIncarnation))
             {
                 if (member.IsObserved && member.Stopped is null && !view.InstalledBy.Contains(member.Index))
-                    Broken("I13", $"{node} remains in {view}, which its healthy member {member} never installed");
+                    ReportViolation("I13", $"{node} remains in {view}, which its healthy member {member} never installed");
             }
         }
     }
@@ -233,20 +233,20 @@ public sealed partial class HistoryChecker
     /// <summary>Checks I24: every accepted message is delivered by its sender and by all nodes that remain in the sender's view.</summary>
     private void CheckTermination()
     {
-        foreach (var sender in Healthy)
+        foreach (var sender in HealthyNodes)
         {
             foreach (var message in sender.Messages.Values)
             {
                 if (message is not { IsSent: true, IsFailed: false }) continue;
                 if (!message.DeliveredBy.Contains(sender.Index))
                 {
-                    Broken("I24", $"{sender} accepted {message} but never delivered it", Who(message));
+                    ReportViolation("I24", $"{sender} accepted {message} but never delivered it", DescribeDeliveries(message));
                     return;
                 }
-                var absent = Healthy.FirstOrDefault(node => node.Epoch?.Ring == message.Ring && node.View == sender.View &&
+                var absent = HealthyNodes.FirstOrDefault(node => node.Epoch?.Ring == message.Ring && node.View == sender.View &&
                     !node.Epoch!.IsPartial && !message.DeliveredBy.Contains(node.Index));
                 if (absent is null || sender.Epoch?.Ring != message.Ring) continue;
-                Broken("I24", $"{absent} remained in the same view as {sender} but never delivered {message}", Who(message));
+                ReportViolation("I24", $"{absent} remained in the same view as {sender} but never delivered {message}", DescribeDeliveries(message));
                 return;
             }
         }
@@ -263,7 +263,7 @@ public sealed partial class HistoryChecker
                 var fits = node.View is { Id.IsTransitional: false } view && view.Members.Length == members.Count &&
                     members.TrueForAll(member => view.MemberSet.Contains(member.Index));
                 if (fits && node.View == members[0].View) continue;
-                Broken("I14", $"{node} ended in {node.View?.ToString() ?? "no view"}; expected one common view with members ({string.Join(' ', members)})");
+                ReportViolation("I14", $"{node} ended in {node.View?.ToString() ?? "no view"}; expected one common view with members ({string.Join(' ', members)})");
                 return;
             }
         }

@@ -11,7 +11,7 @@ namespace Membership.Invariants;
 /// </remarks>
 public sealed partial class HistoryChecker
 {
-    private readonly Dictionary<ViewId, List<GroupEpoch>> _closedThrough = [];
+    private readonly Dictionary<ViewId, List<GroupEpoch>> _groupEpochsByTransitionalView = [];
     private readonly List<GroupEpoch> _groupEpochs = [];
 
     /// <summary>The number of group message deliveries, summed over all incarnations.</summary>
@@ -21,9 +21,9 @@ public sealed partial class HistoryChecker
     public long GroupChanges { get; private set; }
 
     /// <summary>Records whether a node had the join lists of all members, or needed none, when its regular view ended. Call before recording the transitional view.</summary>
-    public void GroupsKnown(int incarnation, bool all)
+    public void RecordJoinListStatus(int incarnation, bool all)
     {
-        if (_incarnations[incarnation].Groups.Epoch is { } epoch) epoch.KnowsAll = all;
+        if (_incarnations[incarnation].Groups.Epoch is { } epoch) epoch.HasAllJoinLists = all;
     }
 
     /// <summary>Records a session's join request. Call before passing the request to the node, which may deliver the join before it returns. Then call <see cref="GroupJoined"/>.</summary>
@@ -32,7 +32,7 @@ public sealed partial class HistoryChecker
         var node = _incarnations[incarnation];
         var key = (new GroupMember(node.Name.Node, pid, session), group);
         if (!node.Groups.ByMember.TryGetValue(key, out var requests)) node.Groups.ByMember.Add(key, requests = []);
-        requests.Add(new RequestRecord(key.Item1, group));
+        requests.Add(new JoinRequestRecord(key.Item1, group));
     }
 
     /// <summary>Records the result of the request passed to <see cref="GroupJoining"/>: the assigned slot, or null if the join was rejected.</summary>
@@ -47,11 +47,11 @@ public sealed partial class HistoryChecker
         }
 
         requests[^1].Slot = given;
-        if (!node.Groups.Requests.TryAdd(given, requests[^1])) Broken("I33", $"{node} assigned slot {given} twice");
+        if (!node.Groups.Requests.TryAdd(given, requests[^1])) ReportViolation("I33", $"{node} assigned slot {given} twice");
     }
 
     /// <summary>Records a request to leave a group. Call before passing the request to the node.</summary>
-    public void GroupLeft(int incarnation, uint slot) => _incarnations[incarnation].Groups.Requests[slot].IsLeaveAsked = true;
+    public void GroupLeft(int incarnation, uint slot) => _incarnations[incarnation].Groups.Requests[slot].IsLeaveRequested = true;
 
     /// <summary>Records the end of a client session. Call before notifying the node.</summary>
     public void SessionEnded(int incarnation, uint session)
@@ -67,16 +67,16 @@ public sealed partial class HistoryChecker
     {
         var node = _incarnations[incarnation];
         if (!node.Groups.Sent.TryAdd(counter, new GroupSendRecord(slot, hash, size, level)))
-            Broken("I39", $"{node} accepted two group messages with the same counter {counter}");
+            ReportViolation("I39", $"{node} accepted two group messages with the same counter {counter}");
     }
 
     /// <summary>Records that the sender was notified that its group message will not be delivered to any member.</summary>
     public void GroupDropped(int incarnation, ulong counter)
     {
         var node = _incarnations[incarnation];
-        Tell(node, counter, "dropped");
-        if (node.Groups.Sent.TryGetValue(counter, out var sent) && node.Groups.Requests[sent.Slot].IsWanted)
-            Broken("I39", $"{node} dropped group message {counter}, although its sender is still a member");
+        RecordOutcome(node, counter, "dropped");
+        if (node.Groups.Sent.TryGetValue(counter, out var sent) && node.Groups.Requests[sent.Slot].IsActive)
+            ReportViolation("I39", $"{node} dropped group message {counter}, although its sender is still a member");
     }
 
     /// <summary>Records and checks a group membership change that a node reported.</summary>
@@ -84,23 +84,23 @@ public sealed partial class HistoryChecker
     {
         var node = _incarnations[incarnation];
         GroupChanges++;
-        if (!IsInView(node, change.View, $"{change.Reason} of group {change.Group}")) return;
+        if (!IsInCurrentView(node, change.View, $"{change.Reason} of group {change.Group}")) return;
         var epoch = node.Groups.Epoch!; // not null: checked by IsInCurrentView
         if (!node.Groups.Groups.TryGetValue(change.Group, out var group)) node.Groups.Groups.Add(change.Group, group = new GroupState(change.Group));
-        CheckLists(node, group, change);
+        CheckMemberLists(node, group, change);
         if (change.Reason == GroupReason.NodeDown) CheckNodeDown(node, epoch, group, change);
-        else CheckLostAreGone(node, epoch, $"{change.Reason} of group {change.Group}");
+        else CheckDepartedMembersRemoved(node, epoch, $"{change.Reason} of group {change.Group}");
         if (change.Reason == GroupReason.NodeUp) CheckNodeUp(node, epoch, change);
-        Adopt(node, group, change);
-        foreach (var member in change.Joined) CheckAsked(node, epoch, member, change);
+        ApplyGroupChange(node, group, change);
+        foreach (var member in change.Joined) CheckChangeWasRequested(node, epoch, member, change);
         if (change.Reason is GroupReason.NodeDown or GroupReason.NodeUp) return;
-        epoch.HasOrdered = true;
-        foreach (var member in change.Left) CheckAsked(node, epoch, member, change);
+        epoch.HasOrderedEvent = true;
+        foreach (var member in change.Left) CheckChangeWasRequested(node, epoch, member, change);
         if (change.Joined.Count + change.Left.Count != 1)
-            Broken("I35", $"{node} reported {change.Joined.Count + change.Left.Count} members in one {change.Reason} of group {change.Group}");
-        if (change.Joined.Any(member => !epoch.IsKnown(member.Node))) epoch.HasForeign = true;
-        var mark = Mix(group.Hash ^ ((ulong)change.Reason + 1)) ^ Mix((ulong)Code(change.Group));
-        foreach (var member in epoch.Ring.Regular!.Members) Share(epoch, member.Node, mark);
+            ReportViolation("I35", $"{node} reported {change.Joined.Count + change.Left.Count} members in one {change.Reason} of group {change.Group}");
+        if (change.Joined.Any(member => !epoch.IsKnown(member.Node))) epoch.HasSeenUnknownNode = true;
+        var eventHash = Mix(group.Hash ^ ((ulong)change.Reason + 1)) ^ Mix((ulong)StableHash(change.Group));
+        foreach (var member in epoch.Ring.Regular!.Members) AddSharedEvent(epoch, member.Node, eventHash);
     }
 
     /// <summary>Records and checks the delivery of a group message to a node's sessions.</summary>
@@ -108,165 +108,165 @@ public sealed partial class HistoryChecker
     {
         var node = _incarnations[incarnation];
         GroupDeliveries++;
-        var what = $"message {message.Order.Counter} from {Text([message.Sender])} in group {message.Group}";
-        if (!IsInView(node, message.View, what)) return;
+        var description = $"message {message.Order.Counter} from {FormatGroupMembers([message.Sender])} in group {message.Group}";
+        if (!IsInCurrentView(node, message.View, description)) return;
         var epoch = node.Groups.Epoch!; // not null: checked by IsInCurrentView
-        if (message.Order.Ring != epoch.Ring.Id) Broken("I38", $"{node} delivered {what}, ordered by ring {message.Order.Ring}, in the view of ring {epoch.Ring.Id}");
-        CheckLostAreGone(node, epoch, what);
-        epoch.HasOrdered = true;
-        if (!epoch.IsKnown(message.Order.Sender)) epoch.HasForeign = true;
+        if (message.Order.Ring != epoch.Ring.Id) ReportViolation("I38", $"{node} delivered {description}, ordered by ring {message.Order.Ring}, in the view of ring {epoch.Ring.Id}");
+        CheckDepartedMembersRemoved(node, epoch, description);
+        epoch.HasOrderedEvent = true;
+        if (!epoch.IsKnown(message.Order.Sender)) epoch.HasSeenUnknownNode = true;
         if (!node.Groups.Groups.TryGetValue(message.Group, out var group) || !group.Has(message.Sender) || message.Sender.Node != message.Order.Sender)
         {
-            Broken("I36", $"{node} delivered {what}, but the sender is not among the group's members ({Text(group?.Members ?? [])})");
+            ReportViolation("I36", $"{node} delivered {description}, but the sender is not among the group's members ({FormatGroupMembers(group?.Members ?? [])})");
             return;
         }
 
-        if (!group.HasNode(node.Name.Node)) Broken("I34", $"{node} delivered {what} while it had no member in the group (before its join or after its leave)");
-        CheckWhatWasSent(node, message, hash, size, what);
-        var mark = Mix(group.Hash ^ message.Order.Counter) ^ Mix(((ulong)message.Sender.Node.Value << 32) | message.Sender.Session) ^ hash;
+        if (!group.HasNode(node.Name.Node)) ReportViolation("I34", $"{node} delivered {description} while it had no member in the group (before its join or after its leave)");
+        CheckMatchesSentMessage(node, message, hash, size, description);
+        var eventHash = Mix(group.Hash ^ message.Order.Counter) ^ Mix(((ulong)message.Sender.Node.Value << 32) | message.Sender.Session) ^ hash;
         foreach (var member in epoch.Ring.Regular!.Members)
         {
-            if (group.HasNode(member.Node)) Share(epoch, member.Node, mark);
+            if (group.HasNode(member.Node)) AddSharedEvent(epoch, member.Node, eventHash);
         }
     }
 
-    private bool IsInView(IncarnationRecord node, ViewId view, string what)
+    private bool IsInCurrentView(IncarnationRecord node, ViewId view, string description)
     {
         if (node.Groups.Epoch is not { } epoch)
         {
-            Broken("I38", $"{node} reported {what} before its first view");
+            ReportViolation("I38", $"{node} reported {description} before its first view");
             return false;
         }
 
         if (view == ViewId.Regular(epoch.Ring.Id)) return true;
-        Broken("I38", $"{node} reported {what} for view {view} while in the view of ring {epoch.Ring.Id}");
+        ReportViolation("I38", $"{node} reported {description} for view {view} while in the view of ring {epoch.Ring.Id}");
         return false;
     }
 
-    private void CheckLists(IncarnationRecord node, GroupState group, GroupChange change)
+    private void CheckMemberLists(IncarnationRecord node, GroupState group, GroupChange change)
     {
         var expected = group.Members.Except(change.Left).Union(change.Joined).Order().ToList();
-        var isSound = change.Left.All(group.Members.Contains) && !change.Joined.Any(group.Members.Contains) &&
+        var isConsistent = change.Left.All(group.Members.Contains) && !change.Joined.Any(group.Members.Contains) &&
             (change.Joined.Count == 0) != (change.Left.Count == 0) &&
             (change.Joined.Count == 0) == (change.Reason is GroupReason.Leave or GroupReason.ProcessDown or GroupReason.NodeDown);
-        if (!isSound || !expected.SequenceEqual(change.Members) || !change.Joined.Order().SequenceEqual(change.Joined) || !change.Left.Order().SequenceEqual(change.Left))
+        if (!isConsistent || !expected.SequenceEqual(change.Members) || !change.Joined.Order().SequenceEqual(change.Joined) || !change.Left.Order().SequenceEqual(change.Left))
         {
-            Broken("I35", $"{node} changed group {change.Group} from ({Text(group.Members)}) to ({Text(change.Members)}) with an inconsistent {change.Reason} event: joined ({Text(change.Joined)}) " +
-                $"left ({Text(change.Left)})");
+            ReportViolation("I35", $"{node} changed group {change.Group} from ({FormatGroupMembers(group.Members)}) to ({FormatGroupMembers(change.Members)}) with an inconsistent {change.Reason} event: joined ({FormatGroupMembers(change.Joined)}) " +
+                $"left ({FormatGroupMembers(change.Left)})");
         }
 
-        if (change.Change != group.Change + 1) Broken("I35", $"{node} reported change number {change.Change} of group {change.Group} directly after number {group.Change}");
+        if (change.Change != group.Change + 1) ReportViolation("I35", $"{node} reported change number {change.Change} of group {change.Group} directly after number {group.Change}");
     }
 
     private void CheckNodeDown(IncarnationRecord node, GroupEpoch epoch, GroupState group, GroupChange change)
     {
-        if (epoch.HasOrdered || epoch.Up.Count > 0) Broken("I37", $"{node} reported NodeDown for group {change.Group} after other group events of the same view");
-        if (!epoch.Lost.Remove(change.Group)) Broken("I37", $"{node} reported NodeDown for group {change.Group}, which had no members on departed nodes");
+        if (epoch.HasOrderedEvent || epoch.GroupsWithNodeUp.Count > 0) ReportViolation("I37", $"{node} reported NodeDown for group {change.Group} after other group events of the same view");
+        if (!epoch.GroupsAwaitingNodeDown.Remove(change.Group)) ReportViolation("I37", $"{node} reported NodeDown for group {change.Group}, which had no members on departed nodes");
         var lost = group.Members.Where(member => !epoch.IsKnown(member.Node));
-        if (!lost.SequenceEqual(change.Left)) Broken("I37", $"{node} lost members ({Text(lost)}) of group {change.Group} but reported ({Text(change.Left)})");
+        if (!lost.SequenceEqual(change.Left)) ReportViolation("I37", $"{node} lost members ({FormatGroupMembers(lost)}) of group {change.Group} but reported ({FormatGroupMembers(change.Left)})");
     }
 
-    private void CheckLostAreGone(IncarnationRecord node, GroupEpoch epoch, string what)
+    private void CheckDepartedMembersRemoved(IncarnationRecord node, GroupEpoch epoch, string description)
     {
-        if (epoch.Lost.Count == 0) return;
-        Broken("I37", $"{node} reported {what} before removing the members on departed nodes from group {epoch.Lost.Order(StringComparer.Ordinal).First()}");
-        epoch.Lost.Clear();
+        if (epoch.GroupsAwaitingNodeDown.Count == 0) return;
+        ReportViolation("I37", $"{node} reported {description} before removing the members on departed nodes from group {epoch.GroupsAwaitingNodeDown.Order(StringComparer.Ordinal).First()}");
+        epoch.GroupsAwaitingNodeDown.Clear();
     }
 
     private void CheckNodeUp(IncarnationRecord node, GroupEpoch epoch, GroupChange change)
     {
-        if (epoch.HasOrdered) Broken("I37", $"{node} reported NodeUp for group {change.Group} after an ordered group event of the same view");
-        if (!epoch.Up.Add(change.Group)) Broken("I35", $"{node} reported NodeUp for group {change.Group} twice in one view");
-        epoch.HasForeign = true;
+        if (epoch.HasOrderedEvent) ReportViolation("I37", $"{node} reported NodeUp for group {change.Group} after an ordered group event of the same view");
+        if (!epoch.GroupsWithNodeUp.Add(change.Group)) ReportViolation("I35", $"{node} reported NodeUp for group {change.Group} twice in one view");
+        epoch.HasSeenUnknownNode = true;
         foreach (var member in change.Joined)
         {
-            if (epoch.IsKnown(member.Node)) Broken("I37", $"{node} reported NodeUp for {Text([member])} in group {change.Group}, although it already knew that member's node");
+            if (epoch.IsKnown(member.Node)) ReportViolation("I37", $"{node} reported NodeUp for {FormatGroupMembers([member])} in group {change.Group}, although it already knew that member's node");
         }
     }
 
     /// <summary>Checks that a member joins or leaves a group only on its own request, or because its session ended.</summary>
-    private void CheckAsked(IncarnationRecord node, GroupEpoch epoch, GroupMember member, GroupChange change)
+    private void CheckChangeWasRequested(IncarnationRecord node, GroupEpoch epoch, GroupMember member, GroupChange change)
     {
         var name = epoch.Ring.Regular!.Members.FirstOrDefault(one => one.Node == member.Node);
         if (name == default)
         {
-            Broken("I36", $"{node} reported {change.Reason} of {Text([member])} in group {change.Group}, but that member's node is not in the view");
+            ReportViolation("I36", $"{node} reported {change.Reason} of {FormatGroupMembers([member])} in group {change.Group}, but that member's node is not in the view");
             return;
         }
 
-        var owner = Incarnation(name);
+        var owner = GetOrAddIncarnation(name);
         if (!owner.IsObserved) return;
         if (!owner.Groups.ByMember.TryGetValue((member, change.Group), out var requests) || requests.Count == 0)
         {
-            Broken("I36", $"{node} reported {change.Reason} of {Text([member])} in group {change.Group}, but that member never requested to join");
+            ReportViolation("I36", $"{node} reported {change.Reason} of {FormatGroupMembers([member])} in group {change.Group}, but that member never requested to join");
             return;
         }
 
         // The session may have rejoined in the meantime, so the leave may belong to an earlier request than the latest one.
-        if (change.Reason == GroupReason.Leave && !requests.Exists(one => one.IsLeaveAsked))
-            Broken("I35", $"{node} reported that {Text([member])} left group {change.Group}, but that member never requested to leave");
+        if (change.Reason == GroupReason.Leave && !requests.Exists(one => one.IsLeaveRequested))
+            ReportViolation("I35", $"{node} reported that {FormatGroupMembers([member])} left group {change.Group}, but that member never requested to leave");
         if (change.Reason == GroupReason.ProcessDown && !requests[^1].IsSessionEnded)
-            Broken("I35", $"{node} reported ProcessDown for {Text([member])} in group {change.Group}, but that member's session has not ended");
+            ReportViolation("I35", $"{node} reported ProcessDown for {FormatGroupMembers([member])} in group {change.Group}, but that member's session has not ended");
     }
 
-    private void CheckWhatWasSent(IncarnationRecord node, in GroupDelivery message, ulong hash, int size, string what)
+    private void CheckMatchesSentMessage(IncarnationRecord node, in GroupDelivery message, ulong hash, int size, string description)
     {
-        var sender = Incarnation(new ViewMember(message.Order.Sender, message.Order.SenderIncarnation));
-        if (node.Groups.Last.TryGetValue(sender.Index, out var last) && message.Order.Counter <= last)
-            Broken("I40", $"{node} delivered {what} after message {last} from the same node");
-        node.Groups.Last[sender.Index] = message.Order.Counter;
+        var sender = GetOrAddIncarnation(new ViewMember(message.Order.Sender, message.Order.SenderIncarnation));
+        if (node.Groups.LastCounterBySender.TryGetValue(sender.Index, out var last) && message.Order.Counter <= last)
+            ReportViolation("I40", $"{node} delivered {description} after message {last} from the same node");
+        node.Groups.LastCounterBySender[sender.Index] = message.Order.Counter;
         if (!sender.IsObserved) return;
         if (!sender.Groups.Sent.TryGetValue(message.Order.Counter, out var sent))
         {
-            Broken("I36", $"{node} delivered {what}, which the sender's node never accepted");
+            ReportViolation("I36", $"{node} delivered {description}, which the sender's node never accepted");
             return;
         }
 
         var request = sender.Groups.Requests[sent.Slot];
         if (sent.Slot != message.Slot || request.Group != message.Group || request.Member != message.Sender)
-            Broken("I36", $"{node} delivered {what} with slot {message.Slot}, but it was sent with slot {sent.Slot} by {Text([request.Member])} to group {request.Group}");
+            ReportViolation("I36", $"{node} delivered {description} with slot {message.Slot}, but it was sent with slot {sent.Slot} by {FormatGroupMembers([request.Member])} to group {request.Group}");
         if (sent.Hash != hash || sent.Size != size || sent.Level != message.Order.Level)
-            Broken("I40", $"{node} delivered {what} with {size} bytes and hash {hash:x16}, but it was sent with {sent.Size} bytes and hash {sent.Hash:x16}");
-        if (sender == node) Tell(node, message.Order.Counter, "delivered");
+            ReportViolation("I40", $"{node} delivered {description} with {size} bytes and hash {hash:x16}, but it was sent with {sent.Size} bytes and hash {sent.Hash:x16}");
+        if (sender == node) RecordOutcome(node, message.Order.Counter, "delivered");
     }
 
     /// <summary>Records the outcome of a group message, and checks that the sender receives only one outcome per message.</summary>
-    private void Tell(IncarnationRecord node, ulong counter, string outcome)
+    private void RecordOutcome(IncarnationRecord node, ulong counter, string outcome)
     {
         if (!node.Groups.Sent.TryGetValue(counter, out var sent))
         {
-            Broken("I39", $"{node} was notified that group message {counter} was {outcome}, but it never sent that message");
+            ReportViolation("I39", $"{node} was notified that group message {counter} was {outcome}, but it never sent that message");
             return;
         }
 
-        if (sent.Outcome is { } before) Broken("I39", $"{node} received a second outcome for group message {counter}: first {before}, then {outcome}");
+        if (sent.Outcome is { } before) ReportViolation("I39", $"{node} received a second outcome for group message {counter}: first {before}, then {outcome}");
         sent.Outcome = outcome;
     }
 
-    private static void Adopt(IncarnationRecord node, GroupState group, GroupChange change)
+    private static void ApplyGroupChange(IncarnationRecord node, GroupState group, GroupChange change)
     {
         node.Groups.MembersHash -= group.Hash;
         group.Members = change.Members;
         group.Change = change.Change;
-        group.Hash = (ulong)Code(change.Group);
+        group.Hash = (ulong)StableHash(change.Group);
         foreach (var member in change.Members) group.Hash = Mix(group.Hash ^ ((ulong)member.Node.Value << 48) ^ ((ulong)member.Pid << 24) ^ member.Session);
         if (change.Members.Count == 0) node.Groups.Groups.Remove(group.Name);
         else node.Groups.MembersHash += group.Hash;
     }
 
-    private static void Share(GroupEpoch epoch, NodeId with, ulong mark)
+    private static void AddSharedEvent(GroupEpoch epoch, NodeId with, ulong eventHash)
     {
-        if (!epoch.Shared.TryGetValue(with, out var marks)) epoch.Shared.Add(with, marks = []);
-        marks.Add(mark);
+        if (!epoch.SharedEvents.TryGetValue(with, out var eventHashes)) epoch.SharedEvents.Add(with, eventHashes = []);
+        eventHashes.Add(eventHash);
     }
 
     /// <summary>Returns a hash of a string that is the same in every process, unlike string.GetHashCode.</summary>
-    private static long Code(string text)
+    private static long StableHash(string text)
     {
         var code = 17UL;
         foreach (var unit in text) code = Mix(code ^ unit);
         return (long)code;
     }
 
-    private static string Text(IEnumerable<GroupMember> members) => string.Join(' ', members.Select(member => $"{member.Node}.{member.Session}"));
+    private static string FormatGroupMembers(IEnumerable<GroupMember> members) => string.Join(' ', members.Select(member => $"{member.Node}.{member.Session}"));
 }

@@ -5,16 +5,16 @@ namespace Membership.Invariants;
 /// <summary>Checks I31: the intervals in which nodes of different partitions may act exclusively must not overlap.</summary>
 public sealed partial class HistoryChecker
 {
-    private readonly List<ToldTimes> _told = [];
+    private readonly List<ExclusiveInterval> _exclusiveIntervals = [];
 
     /// <summary>Whether I31 applies. This requires that no running node is confirmed down and that no disk needed for quorum is lost.</summary>
-    public bool HasExclusiveTimes { get; set; } = true;
+    public bool ChecksExclusiveIntervals { get; set; } = true;
 
     /// <summary>The number of non-empty exclusive intervals that were reported, counted once per node and view.</summary>
-    public long ExclusiveTimes { get; private set; }
+    public long ExclusiveIntervals { get; private set; }
 
     /// <summary>The exclusive interval that a node reported for one of its primary views, or would have reported if queried.</summary>
-    private sealed record ToldTimes(IncarnationRecord Node, View View, long From)
+    private sealed record ExclusiveInterval(IncarnationRecord Node, View View, long From)
     {
         public long Until { get; set; }
 
@@ -30,49 +30,49 @@ public sealed partial class HistoryChecker
     /// <param name="view">The node's primary view.</param>
     /// <param name="from">The time from which the node may act exclusively.</param>
     /// <param name="until">The time until which the node is guaranteed to be quorate.</param>
-    public void MayActAlone(int incarnation, long at, View view, long from, long until)
+    public void RecordExclusiveInterval(int incarnation, long at, View view, long from, long until)
     {
-        if (!HasExclusiveTimes) return;
-        var told = Told(_incarnations[incarnation], at, view, from);
-        told.Until = Math.Max(told.Until, until);
-        if (!told.IsExclusive && told.Until > told.From)
+        if (!ChecksExclusiveIntervals) return;
+        var interval = GetOrAddInterval(_incarnations[incarnation], at, view, from);
+        interval.Until = Math.Max(interval.Until, until);
+        if (!interval.IsExclusive && interval.Until > interval.From)
         {
-            told.IsExclusive = true;
-            ExclusiveTimes++;
+            interval.IsExclusive = true;
+            ExclusiveIntervals++;
         }
 
-        foreach (var other in _told)
+        foreach (var other in _exclusiveIntervals)
         {
-            if (!ReferenceEquals(other.View, view) && other.View.Id != view.Id) CheckTimes(told, other);
+            if (!ReferenceEquals(other.View, view) && other.View.Id != view.Id) CheckNoOverlap(interval, other);
         }
     }
 
     /// <summary>Returns the existing record of an interval or adds a new one, and removes expired records. Called on each return of the token, so it must be cheap.</summary>
-    private ToldTimes Told(IncarnationRecord node, long at, View view, long from)
+    private ExclusiveInterval GetOrAddInterval(IncarnationRecord node, long at, View view, long from)
     {
-        ToldTimes? told = null;
-        for (var i = _told.Count - 1; i >= 0; i--)
+        ExclusiveInterval? interval = null;
+        for (var i = _exclusiveIntervals.Count - 1; i >= 0; i--)
         {
-            var times = _told[i];
-            if (ReferenceEquals(times.Node, node) && times.From == from && (ReferenceEquals(times.View, view) || times.View.Id == view.Id)) told = times;
-            else if (times.Until < at && times.From < at) _told.RemoveAt(i);
+            var candidate = _exclusiveIntervals[i];
+            if (ReferenceEquals(candidate.Node, node) && candidate.From == from && (ReferenceEquals(candidate.View, view) || candidate.View.Id == view.Id)) interval = candidate;
+            else if (candidate.Until < at && candidate.From < at) _exclusiveIntervals.RemoveAt(i);
         }
 
-        if (told is null) _told.Add(told = new ToldTimes(node, view, from));
-        return told;
+        if (interval is null) _exclusiveIntervals.Add(interval = new ExclusiveInterval(node, view, from));
+        return interval;
     }
 
-    private void CheckTimes(ToldTimes one, ToldTimes other)
+    private void CheckNoOverlap(ExclusiveInterval one, ExclusiveInterval other)
     {
         var (earlier, later) = one.View.Number < other.View.Number ? (one, other) : (other, one);
         // View numbers restart if all disks are lost, so the intervals are accepted in either order.
-        if (earlier.Until <= later.From || later.Until <= earlier.From || (Has(earlier.View, later.Node) && Has(later.View, earlier.Node))) return;
-        Broken(
+        if (earlier.Until <= later.From || later.Until <= earlier.From || (ContainsNode(earlier.View, later.Node) && ContainsNode(later.View, earlier.Node))) return;
+        ReportViolation(
             "I31",
-            $"{later.Node} may act exclusively in {Members(later.View)} from {later.From / 1e6:F3} ms, but the lease of {earlier.Node} in {Members(earlier.View)} lasts until {earlier.Until / 1e6:F3} ms");
+            $"{later.Node} may act exclusively in {FormatViewMembers(later.View)} from {later.From / 1e6:F3} ms, but the lease of {earlier.Node} in {FormatViewMembers(earlier.View)} lasts until {earlier.Until / 1e6:F3} ms");
     }
 
-    private static bool Has(View view, IncarnationRecord node)
+    private static bool ContainsNode(View view, IncarnationRecord node)
     {
         foreach (var member in view.Members)
         {

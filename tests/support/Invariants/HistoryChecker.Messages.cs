@@ -9,30 +9,30 @@ public sealed partial class HistoryChecker
     public void Delivered(int incarnation, long at, in Delivery delivery, ulong hash, int size)
     {
         var node = _incarnations[incarnation];
-        var sender = Incarnation(new ViewMember(delivery.Sender, delivery.SenderIncarnation));
-        var message = Message(sender, delivery.Counter);
+        var sender = GetOrAddIncarnation(new ViewMember(delivery.Sender, delivery.SenderIncarnation));
+        var message = GetOrAddMessage(sender, delivery.Counter);
         Deliveries++;
-        node.Events.Add(new HistoryEvent(HistoryEventKind.Deliver, at, message.Graph));
+        node.Events.Add(new HistoryEvent(HistoryEventKind.Deliver, at, message.GraphIndex));
 
-        if (!IsGenuine(node, message, delivery, hash, size) || !IsInItsConfiguration(node, message, delivery)) return;
-        if (!TakesItsPlace(node, message, delivery)) return;
+        if (!CheckIntegrity(node, message, delivery, hash, size) || !CheckDeliveryView(node, message, delivery)) return;
+        if (!CheckLogPosition(node, message, delivery)) return;
         message.DeliveredBy.Add(node.Index);
-        RememberWhere(node, message);
+        RecordDeliveryView(node, message);
         var before = _violations.Count;
-        Advance(node, message);
+        AdvancePosition(node, message);
         if (_violations.Count == before) CheckFifo(node, message);
         if (delivery.Level == DeliveryLevel.Safe && !node.View!.Id.IsTransitional) CheckSafeIsInstalled(node, message);
     }
 
-    private bool IsGenuine(IncarnationRecord node, MessageRecord message, in Delivery delivery, ulong hash, int size)
+    private bool CheckIntegrity(IncarnationRecord node, MessageRecord message, in Delivery delivery, ulong hash, int size)
     {
         if (!message.IsSent && (message.Sender.RecordsSends || options.AllObserved))
-            return Refuse("I1", $"{node} delivered {message}, which was never sent", message);
+            return ReportDeliveryViolation("I1", $"{node} delivered {message}, which was never sent", message);
         if (message.DeliveredBy.Contains(node.Index))
-            return Refuse("I2", $"{node} delivered {message} twice", message);
+            return ReportDeliveryViolation("I2", $"{node} delivered {message} twice", message);
         if (message.IsSent && (message.Hash != hash || message.Size != size || message.Level != delivery.Level))
         {
-            return Refuse("I5", $"{node} delivered {message} with {size} bytes, hash {hash:x16}, level {delivery.Level}, but it was sent with {message.Size} bytes, hash " +
+            return ReportDeliveryViolation("I5", $"{node} delivered {message} with {size} bytes, hash {hash:x16}, level {delivery.Level}, but it was sent with {message.Size} bytes, hash " +
                 $"{message.Hash:x16}, level {message.Level}", message);
         }
         if (message.IsSent) return true;
@@ -42,127 +42,127 @@ public sealed partial class HistoryChecker
         return true;
     }
 
-    private bool IsInItsConfiguration(IncarnationRecord node, MessageRecord message, in Delivery delivery)
+    private bool CheckDeliveryView(IncarnationRecord node, MessageRecord message, in Delivery delivery)
     {
         if (node.View is null || node.Epoch is not { } epoch)
-            return Refuse("I9", $"{node} delivered {message} before its first view", message);
+            return ReportDeliveryViolation("I9", $"{node} delivered {message} before its first view", message);
         if (epoch.Ring.Id != delivery.Ring)
-            return Refuse("I3", $"{node} delivered {message}, ordered by ring {delivery.Ring}, in {node.View}", message);
-        if (message.IsFailed) return Refuse("I24", $"{node} delivered {message}, which its sender had withdrawn", message);
+            return ReportDeliveryViolation("I3", $"{node} delivered {message}, ordered by ring {delivery.Ring}, in {node.View}", message);
+        if (message.IsFailed) return ReportDeliveryViolation("I24", $"{node} delivered {message}, which its sender had withdrawn", message);
         if (message.Ring is { } ring && ring != epoch.Ring)
-            return Refuse("I4", $"{node} delivered {message} as ordered by ring {delivery.Ring}, but another node delivered it as ordered by ring {ring.Id}", message);
+            return ReportDeliveryViolation("I4", $"{node} delivered {message} as ordered by ring {delivery.Ring}, but another node delivered it as ordered by ring {ring.Id}", message);
         if (!epoch.Ring.Regular!.MemberSet.Contains(message.Sender.Index))
-            return Refuse("I6", $"{node} delivered {message} in {node.View}, but the sender is not a member of that ring", message);
-        if (message.Ring is null && message.Sender.IsObserved && !SenderWasThere(message, epoch.Ring))
-            return Refuse("I4", $"{node} delivered {message} in ring {delivery.Ring}, but the sender was not in that ring at or after the time of sending", message);
+            return ReportDeliveryViolation("I6", $"{node} delivered {message} in {node.View}, but the sender is not a member of that ring", message);
+        if (message.Ring is null && message.Sender.IsObserved && !WasSenderInRing(message, epoch.Ring))
+            return ReportDeliveryViolation("I4", $"{node} delivered {message} in ring {delivery.Ring}, but the sender was not in that ring at or after the time of sending", message);
         return true;
     }
 
-    private static bool SenderWasThere(MessageRecord message, RingRecord ring)
+    private static bool WasSenderInRing(MessageRecord message, RingRecord ring)
     {
         if (message.Sender.EpochOf(ring) is not { } epoch) return message.Sender.JoinsLate;
         return message.Sender.Epochs.IndexOf(epoch) + 1 >= message.ViewsAtSend;
     }
 
     /// <summary>Inserts a message into its ring's total order on first delivery. On later deliveries, checks that its log position is the same.</summary>
-    private bool TakesItsPlace(IncarnationRecord node, MessageRecord message, in Delivery delivery)
+    private bool CheckLogPosition(IncarnationRecord node, MessageRecord message, in Delivery delivery)
     {
         var ring = node.Epoch!.Ring;
         if (message.Ring is not null)
         {
             return message.CompareOrder(delivery.Seq.Value, delivery.Index) == 0 ||
-                Refuse("I17", $"{node} delivered {message} at a different position, seq {delivery.Seq}.{delivery.Index}", message);
+                ReportDeliveryViolation("I17", $"{node} delivered {message} at a different position, seq {delivery.Seq}.{delivery.Index}", message);
         }
-        var place = ring.Order.Count;
-        if (place > 0 && ring.Order[^1].CompareOrder(delivery.Seq.Value, delivery.Index) >= 0) place = ring.Find(delivery.Seq.Value, delivery.Index);
-        if (place < ring.Order.Count && ring.Order[place].CompareOrder(delivery.Seq.Value, delivery.Index) == 0)
-            return Refuse("I17", $"{node} delivered {message} at seq {delivery.Seq}.{delivery.Index}, which is the position of {ring.Order[place]}", message);
+        var position = ring.Order.Count;
+        if (position > 0 && ring.Order[^1].CompareOrder(delivery.Seq.Value, delivery.Index) >= 0) position = ring.Find(delivery.Seq.Value, delivery.Index);
+        if (position < ring.Order.Count && ring.Order[position].CompareOrder(delivery.Seq.Value, delivery.Index) == 0)
+            return ReportDeliveryViolation("I17", $"{node} delivered {message} at seq {delivery.Seq}.{delivery.Index}, which is the position of {ring.Order[position]}", message);
 
         (message.Ring, message.Seq, message.Index) = (ring, delivery.Seq.Value, delivery.Index);
-        ring.Order.Insert(place, message);
-        if (place < ring.Order.Count - 1) AppearsLate(ring, message, place, node);
-        if (message.SeenRing == ring && message.CompareOrder(message.SeenSeq, message.SeenIndex) <= 0)
+        ring.Order.Insert(position, message);
+        if (position < ring.Order.Count - 1) HandleLateInsertion(ring, message, position, node);
+        if (message.PredecessorRing == ring && message.CompareOrder(message.PredecessorSeq, message.PredecessorIndex) <= 0)
         {
-            Broken("I21", $"{message} was sent after its sender had delivered seq {message.SeenSeq}.{message.SeenIndex}, but is ordered before that message", Who(message));
+            ReportViolation("I21", $"{message} was sent after its sender had delivered seq {message.PredecessorSeq}.{message.PredecessorIndex}, but is ordered before that message", DescribeDeliveries(message));
         }
         if (message.Sender.EpochOf(ring) is { IsClosed: true, IsPartial: false } own && message.Sender != node)
         {
-            Broken("I22", $"{own.Owner} left ring {ring.Id} without delivering its own {message}", Who(message));
+            ReportViolation("I22", $"{own.Owner} left ring {ring.Id} without delivering its own {message}", DescribeDeliveries(message));
         }
         return true;
     }
 
     /// <summary>Handles a message whose first delivery is at a position that other nodes have already passed, which shows that they skipped it.</summary>
-    private void AppearsLate(RingRecord ring, MessageRecord message, int place, IncarnationRecord node)
+    private void HandleLateInsertion(RingRecord ring, MessageRecord message, int position, IncarnationRecord node)
     {
         foreach (var epoch in ring.Epochs)
         {
-            if (epoch.Position <= place || (epoch.IsPartial && epoch.RegularEnd == 0)) continue;
+            if (epoch.Position <= position || (epoch.IsPartial && epoch.RegularEnd == 0)) continue;
             epoch.Position++;
-            if (epoch.FirstSkipped > place) epoch.FirstSkipped++;
-            var passedInRegular = place < epoch.RegularEnd;
+            if (epoch.FirstSkipped > position) epoch.FirstSkipped++;
+            var passedInRegular = position < epoch.RegularEnd;
             if (passedInRegular) epoch.RegularEnd++;
             if (epoch.Owner == node) continue;
-            Skipped(epoch, message, place, passedInRegular);
+            RecordSkippedMessage(epoch, message, position, passedInRegular);
             if (passedInRegular) continue;
-            for (var later = place + 1; later < epoch.Position; later++)
+            for (var later = position + 1; later < epoch.Position; later++)
             {
                 if (ring.Order[later].DeliveredBy.Contains(epoch.Owner.Index)) CheckAfterSkip(epoch, ring.Order[later], later);
             }
         }
     }
 
-    private static void RememberWhere(IncarnationRecord node, MessageRecord message)
+    private static void RecordDeliveryView(IncarnationRecord node, MessageRecord message)
     {
         if (!node.View!.Id.IsTransitional) message.InRegular = true;
         else if (message.InTransitional is null) message.InTransitional = [node.View];
         else if (!message.InTransitional.Contains(node.View)) message.InTransitional.Add(node.View);
     }
 
-    private void Advance(IncarnationRecord node, MessageRecord message)
+    private void AdvancePosition(IncarnationRecord node, MessageRecord message)
     {
         var epoch = node.Epoch!;
         var order = epoch.Ring.Order;
-        var place = epoch.Position >= 0 && epoch.Position < order.Count && ReferenceEquals(order[epoch.Position], message)
+        var position = epoch.Position >= 0 && epoch.Position < order.Count && ReferenceEquals(order[epoch.Position], message)
             ? epoch.Position
             : epoch.Ring.Find(message.Seq, message.Index);
         var inRegular = !node.View!.Id.IsTransitional;
-        if (epoch.Position > place)
+        if (epoch.Position > position)
         {
-            Broken("I17", $"{node} delivered {message} after {order[epoch.Position - 1]}", Who(message));
+            ReportViolation("I17", $"{node} delivered {message} after {order[epoch.Position - 1]}", DescribeDeliveries(message));
             return;
         }
-        for (var skipped = Math.Max(epoch.Position, epoch.Position < 0 ? place : 0); skipped < place; skipped++)
+        for (var skipped = Math.Max(epoch.Position, epoch.Position < 0 ? position : 0); skipped < position; skipped++)
         {
-            Skipped(epoch, order[skipped], skipped, inRegular);
+            RecordSkippedMessage(epoch, order[skipped], skipped, inRegular);
         }
-        epoch.Position = place + 1;
-        if (inRegular) epoch.RegularEnd = place + 1;
-        else CheckAfterSkip(epoch, message, place);
+        epoch.Position = position + 1;
+        if (inRegular) epoch.RegularEnd = position + 1;
+        else CheckAfterSkip(epoch, message, position);
         epoch.Count++;
-        epoch.Chain = Mix(epoch.Chain ^ ((ulong)message.Graph + 1));
+        epoch.DeliveryHash = Mix(epoch.DeliveryHash ^ ((ulong)message.GraphIndex + 1));
     }
 
-    private void Skipped(Epoch epoch, MessageRecord skipped, int place, bool inRegular)
+    private void RecordSkippedMessage(Epoch epoch, MessageRecord skipped, int position, bool inRegular)
     {
         if (inRegular)
         {
-            var rule = skipped.Level == DeliveryLevel.Safe ? "I27" : "I18";
-            Broken(rule, $"{epoch.Owner} skipped {skipped} in the regular view of ring {epoch.Ring.Id}", Who(skipped));
+            var invariant = skipped.Level == DeliveryLevel.Safe ? "I27" : "I18";
+            ReportViolation(invariant, $"{epoch.Owner} skipped {skipped} in the regular view of ring {epoch.Ring.Id}", DescribeDeliveries(skipped));
             return;
         }
-        if (epoch.FirstSkipped < 0 || place < epoch.FirstSkipped) epoch.FirstSkipped = place;
+        if (epoch.FirstSkipped < 0 || position < epoch.FirstSkipped) epoch.FirstSkipped = position;
         if (epoch.Transitional is { } view && view.MemberSet.Contains(skipped.Sender.Index))
-            Broken("I19", $"{epoch.Owner} skipped {skipped} in {view}, although the sender is a member of that view", Who(skipped));
+            ReportViolation("I19", $"{epoch.Owner} skipped {skipped} in {view}, although the sender is a member of that view", DescribeDeliveries(skipped));
     }
 
     /// <summary>Checks that after a gap a node delivers only messages from members of the transitional view, or from nodes that took part in a failed recovery with one of those members (I28).</summary>
-    private void CheckAfterSkip(Epoch epoch, MessageRecord message, int place)
+    private void CheckAfterSkip(Epoch epoch, MessageRecord message, int position)
     {
-        if (epoch.FirstSkipped < 0 || place < epoch.FirstSkipped || epoch.Transitional is not { } view) return;
+        if (epoch.FirstSkipped < 0 || position < epoch.FirstSkipped || epoch.Transitional is not { } view) return;
         if (!options.RecoveriesRecorded || view.MemberSet.Contains(message.Sender.Index)) return;
-        if (epoch.Ring.Epochs.Exists(other => view.MemberSet.Contains(other.Owner.Index) && other.Recovered.Contains(message.Sender.Name.Node))) return;   // members of one transitional view deliver the same messages (I23)
-        Broken("I19", $"{epoch.Owner} delivered {message} in {view} after a gap, although the sender is not a member of that view", Who(message), Who(epoch.Ring.Order[epoch.FirstSkipped]));
+        if (epoch.Ring.Epochs.Exists(other => view.MemberSet.Contains(other.Owner.Index) && other.RecoveryPeers.Contains(message.Sender.Name.Node))) return;   // members of one transitional view deliver the same messages (I23)
+        ReportViolation("I19", $"{epoch.Owner} delivered {message} in {view} after a gap, although the sender is not a member of that view", DescribeDeliveries(message), DescribeDeliveries(epoch.Ring.Order[epoch.FirstSkipped]));
     }
 
     /// <summary>Checks I20 (FIFO order): a sender's counters increase, and no sent message is missing while sender and receiver remain in the same view.</summary>
@@ -174,7 +174,7 @@ public sealed partial class HistoryChecker
         node.Fifo[sender.Index] = (message.Counter, node.View!.MemberSet.Contains(sender.Index));
         if (message.Counter < last)
         {
-            Broken("I20", $"{node} delivered {message} after message {last} from the same sender", Who(message));
+            ReportViolation("I20", $"{node} delivered {message} after message {last} from the same sender", DescribeDeliveries(message));
             return;
         }
         if (!together || last == 0 || !node.View!.MemberSet.Contains(sender.Index)) return;
@@ -182,7 +182,7 @@ public sealed partial class HistoryChecker
         {
             if (sender.Messages.GetValueOrDefault(missing) is { IsSent: true, IsFailed: false } hole)
             {
-                Broken("I20", $"{node} delivered {message} without first delivering {hole} from the same sender", Who(message), Who(hole));
+                ReportViolation("I20", $"{node} delivered {message} without first delivering {hole} from the same sender", DescribeDeliveries(message), DescribeDeliveries(hole));
                 return;
             }
         }
@@ -194,19 +194,19 @@ public sealed partial class HistoryChecker
         if (ring.IsInstalledByAll) return;
         foreach (var member in ring.Regular!.Members)
         {
-            var incarnation = Incarnation(member);
+            var incarnation = GetOrAddIncarnation(member);
             if (incarnation.IsObserved && !incarnation.HasInstalled(ring))
             {
-                Broken("I26", $"{node} delivered safe {message} in {ring.Regular}, which {incarnation} had not installed", Who(message));
+                ReportViolation("I26", $"{node} delivered safe {message} in {ring.Regular}, which {incarnation} had not installed", DescribeDeliveries(message));
                 return;
             }
         }
         ring.IsInstalledByAll = true;
     }
 
-    private bool Refuse(string id, string sentence, MessageRecord message)
+    private bool ReportDeliveryViolation(string id, string description, MessageRecord message)
     {
-        Broken(id, sentence, Who(message));
+        ReportViolation(id, description, DescribeDeliveries(message));
         return false;
     }
 

@@ -6,33 +6,33 @@ namespace Membership.Invariants;
 /// <summary>Checks the invariants that a reported quorum state can violate: I29, I30 and I32.</summary>
 public sealed partial class HistoryChecker
 {
-    private readonly Dictionary<int, (View View, bool IsQuorate)> _verdicts = [];
-    private readonly Dictionary<RingId, List<string>> _verdictsOfRing = [];
-    private readonly Dictionary<(int Incarnation, RingId Ring), int> _verdictsTold = [];
+    private readonly Dictionary<int, (View View, bool IsQuorate)> _quorumStates = [];
+    private readonly Dictionary<RingId, List<string>> _quorumStatesByRing = [];
+    private readonly Dictionary<(int Incarnation, RingId Ring), int> _quorumReportCounts = [];
     private readonly HashSet<RingId> _primaries = [];
     private View? _lastPrimary;
 
     /// <summary>Whether I29 and I30 apply: the configuration guarantees at most one quorate partition at any time, and no exception to that guarantee has occurred.</summary>
-    public bool HasOneQuorateSide { get; set; } = true;
+    public bool HasOneQuoratePartition { get; set; } = true;
 
     /// <summary>Whether each primary view must share a member with the previous one (I30). This does not hold with a witness, which may grant its votes to a disjoint partition once no other partition counts them.</summary>
     public bool HasContinuity { get; set; } = true;
 
     /// <summary>The number of reported quorum states, summed over all incarnations.</summary>
-    public long Verdicts { get; private set; }
+    public long QuorumReports { get; private set; }
 
     /// <summary>The number of views that were quorate on at least one node.</summary>
-    public int Primaries => _primaries.Count;
+    public int PrimaryViews => _primaries.Count;
 
     /// <summary>Records and checks a quorum state that a node reported.</summary>
     public void QuorumChanged(int incarnation, long at, QuorumState state)
     {
-        Verdicts++;
+        QuorumReports++;
         if (state.View is not { } view) return;
         var node = _incarnations[incarnation];
-        _verdicts[incarnation] = (view, state.IsQuorate);
-        if (!view.Members.Contains(node.Name)) Broken("I32", $"{node} reported a quorum state for view {view.Id}, of which it is not a member");
-        if (state.IsQuorate && state.IsSynchronizing) Broken("I32", $"{node} reported quorum in view {view.Id} before all members' quorum reports had arrived");
+        _quorumStates[incarnation] = (view, state.IsQuorate);
+        if (!view.Members.Contains(node.Name)) ReportViolation("I32", $"{node} reported a quorum state for view {view.Id}, of which it is not a member");
+        if (state.IsQuorate && state.IsSynchronizing) ReportViolation("I32", $"{node} reported quorum in view {view.Id} before all members' quorum reports had arrived");
         if (!state.IsSynchronizing) CheckAgreement(node, view, state);
         if (state.IsQuorate) CheckUniqueness(node, view, at);
     }
@@ -41,29 +41,29 @@ public sealed partial class HistoryChecker
     private void CheckAgreement(IncarnationRecord node, View view, QuorumState state)
     {
         var ring = view.Id.Ring;
-        var verdict = $"{(state.IsQuorate ? "quorate" : "not quorate")} {state.Votes}/{state.Needed}/{state.Expected} epoch {state.Epoch}: {state.Reason}";
-        if (!_verdictsOfRing.TryGetValue(ring, out var verdicts)) _verdictsOfRing.Add(ring, verdicts = []);
-        var place = _verdictsTold.GetValueOrDefault((node.Index, ring));
-        _verdictsTold[(node.Index, ring)] = place + 1;
-        if (place == verdicts.Count) verdicts.Add(verdict);
-        else if (verdicts[place] != verdict) Broken("I32", $"quorum state {place + 1} of ring {ring} differs: {node} reported '{verdict}', another member reported '{verdicts[place]}'");
+        var reported = $"{(state.IsQuorate ? "quorate" : "not quorate")} {state.Votes}/{state.Needed}/{state.Expected} epoch {state.Epoch}: {state.Reason}";
+        if (!_quorumStatesByRing.TryGetValue(ring, out var ringStates)) _quorumStatesByRing.Add(ring, ringStates = []);
+        var position = _quorumReportCounts.GetValueOrDefault((node.Index, ring));
+        _quorumReportCounts[(node.Index, ring)] = position + 1;
+        if (position == ringStates.Count) ringStates.Add(reported);
+        else if (ringStates[position] != reported) ReportViolation("I32", $"quorum state {position + 1} of ring {ring} differs: {node} reported '{reported}', another member reported '{ringStates[position]}'");
     }
 
     private void CheckUniqueness(IncarnationRecord node, View view, long at)
     {
-        if (!HasOneQuorateSide) return;
-        foreach (var (other, verdict) in _verdicts)
+        if (!HasOneQuoratePartition) return;
+        foreach (var (other, reported) in _quorumStates)
         {
-            if (!verdict.IsQuorate || _incarnations[other].Stopped is not null || Shares(verdict.View, view)) continue;
-            Broken("I29", $"split brain at {at / 1e6:F3} ms: {node} is quorate in {Members(view)} while {_incarnations[other]} is quorate in {Members(verdict.View)}");
+            if (!reported.IsQuorate || _incarnations[other].Stopped is not null || HaveCommonNode(reported.View, view)) continue;
+            ReportViolation("I29", $"split brain at {at / 1e6:F3} ms: {node} is quorate in {FormatViewMembers(view)} while {_incarnations[other]} is quorate in {FormatViewMembers(reported.View)}");
         }
 
         if (!_primaries.Add(view.Id.Ring)) return;
-        if (HasContinuity && _lastPrimary is { } last && !Shares(last, view)) Broken("I30", $"primary view {Members(view)} shares no member with the previous primary view {Members(last)}");
+        if (HasContinuity && _lastPrimary is { } last && !HaveCommonNode(last, view)) ReportViolation("I30", $"primary view {FormatViewMembers(view)} shares no member with the previous primary view {FormatViewMembers(last)}");
         _lastPrimary = view;
     }
 
-    private static bool Shares(View left, View right) => left.Members.Any(member => right.Members.Any(other => other.Node == member.Node));
+    private static bool HaveCommonNode(View left, View right) => left.Members.Any(member => right.Members.Any(other => other.Node == member.Node));
 
-    private static string Members(View view) => $"({string.Join(',', view.Members.Select(member => member.Node))})";
+    private static string FormatViewMembers(View view) => $"({string.Join(',', view.Members.Select(member => member.Node))})";
 }

@@ -9,7 +9,7 @@ public sealed partial class HistoryChecker
     public int Size => _graph.Count + _incarnations.Sum(static node => node.Events.Count);
 
     /// <summary>Whether the segment can end now. No view is partly installed and no message is partly delivered, so the next segment does not need this segment's message order.</summary>
-    public bool CanEndSegment => Healthy.All(IsLevelWithItsRing);
+    public bool CanEndSegment => HealthyNodes.All(IsCaughtUpWithRing);
 
     /// <summary>Runs the whole-history checks on this segment and returns the checker for the next one. Requires <see cref="CanEndSegment"/>.</summary>
     /// <remarks>
@@ -21,67 +21,67 @@ public sealed partial class HistoryChecker
         Finish(new HistoryEnding());
         var next = new HistoryChecker(options)
         {
-            HasOneQuorateSide = HasOneQuorateSide,
+            HasOneQuoratePartition = HasOneQuoratePartition,
             HasContinuity = HasContinuity,
-            HasExclusiveTimes = HasExclusiveTimes,
+            ChecksExclusiveIntervals = ChecksExclusiveIntervals,
             _lastPrimary = _lastPrimary,
         };
         next._violations.AddRange(_violations);
-        next._told.AddRange(_told);
-        var current = Healthy.SelectMany(static node => node.View?.Members ?? []).ToHashSet();
+        next._exclusiveIntervals.AddRange(_exclusiveIntervals);
+        var current = HealthyNodes.SelectMany(static node => node.View?.Members ?? []).ToHashSet();
         current.UnionWith(_incarnations.GroupBy(static node => node.Name.Node).Select(static starts => starts.Last().Name));
         var carried = _incarnations.FindAll(node => current.Contains(node.Name));
-        foreach (var node in carried) next.Begin(node.Name);
-        foreach (var node in carried) next.CarryView(node);
-        foreach (var node in carried) next.CarryMessages(node, this);
-        foreach (var node in carried) next.CarryQuorum(node, this);
+        foreach (var node in carried) next.AddIncarnation(node.Name);
+        foreach (var node in carried) next.CarryOverView(node);
+        foreach (var node in carried) next.CarryOverMessages(node, this);
+        foreach (var node in carried) next.CarryOverQuorum(node, this);
         (next.RegularViews, next.Sends, next.Deliveries) = (RegularViews, Sends, Deliveries);
         (next.GroupChanges, next.GroupDeliveries) = (GroupChanges, GroupDeliveries);
         return next;
     }
 
-    private bool IsLevelWithItsRing(IncarnationRecord node)
+    private bool IsCaughtUpWithRing(IncarnationRecord node)
     {
         if (node.View is not { } view) return true;
         if (view.Id.IsTransitional || node.Epoch is not { } epoch || node.Groups.Epoch is not { } groups) return false;
         if (epoch.Position != epoch.Ring.Order.Count) return false;
-        return view.Members.Select(Incarnation).Where(static member => member.Stopped is null).All(member =>
-            member.View == view && member.Groups.Epoch is { } other && SharedWith(groups, other).Count == SharedWith(other, groups).Count);
+        return view.Members.Select(GetOrAddIncarnation).Where(static member => member.Stopped is null).All(member =>
+            member.View == view && member.Groups.Epoch is { } other && EventsSharedWith(groups, other).Count == EventsSharedWith(other, groups).Count);
     }
 
-    private void CarryView(IncarnationRecord old)
+    private void CarryOverView(IncarnationRecord old)
     {
-        var node = Incarnation(old.Name);
+        var node = GetOrAddIncarnation(old.Name);
         (node.Identity, node.Stopped) = (old.Identity, old.Stopped);
         if (old.View is not { } view || old.Epoch is not { Ring.Regular: { } regular } epoch) return;
-        var ring = Ring(epoch.Ring.Id);
-        Record(node, regular.Id, regular.Members).InstalledBy.Add(node.Index);
+        var ring = GetOrAddRing(epoch.Ring.Id);
+        GetOrAddView(node, regular.Id, regular.Members).InstalledBy.Add(node.Index);
         ring.IsInstalledByAll |= epoch.Ring.IsInstalledByAll;
-        node.View = Record(node, view.Id, view.Members);
+        node.View = GetOrAddView(node, view.Id, view.Members);
         node.View.InstalledBy.Add(node.Index);
         var next = new Epoch(node, ring, isPartial: false);
-        next.Recovered.AddRange(epoch.Recovered);
+        next.RecoveryPeers.AddRange(epoch.RecoveryPeers);
         ring.Epochs.Add(next);
         node.Epochs.Add(next);
         if (old.Groups.Epoch is not { } groups) return;
         var carried = new GroupEpoch(node, ring, groups.Known)
         {
-            HasForeign = groups.HasForeign,
-            KnowsAll = groups.KnowsAll,
-            HasOrdered = groups.HasOrdered,
+            HasSeenUnknownNode = groups.HasSeenUnknownNode,
+            HasAllJoinLists = groups.HasAllJoinLists,
+            HasOrderedEvent = groups.HasOrderedEvent,
         };
-        carried.Lost.UnionWith(groups.Lost);
-        carried.Up.UnionWith(groups.Up);
+        carried.GroupsAwaitingNodeDown.UnionWith(groups.GroupsAwaitingNodeDown);
+        carried.GroupsWithNodeUp.UnionWith(groups.GroupsWithNodeUp);
         node.Groups.Epoch = carried;
         _groupEpochs.Add(carried);
     }
 
-    private void CarryMessages(IncarnationRecord old, HistoryChecker before)
+    private void CarryOverMessages(IncarnationRecord old, HistoryChecker before)
     {
-        var node = Incarnation(old.Name);
+        var node = GetOrAddIncarnation(old.Name);
         foreach (var message in old.Messages.Values.Where(static message => message is { IsSent: true, IsFailed: false, Ring: null }))
         {
-            var copy = Message(node, message.Counter);
+            var copy = GetOrAddMessage(node, message.Counter);
             (copy.IsSent, copy.SentAt, copy.Hash, copy.Size, copy.Level) =
                 (true, message.SentAt, message.Hash, message.Size, message.Level);
         }
@@ -90,7 +90,7 @@ public sealed partial class HistoryChecker
         {
             var index = before._byName[sender.Name].Index;
             node.Fifo.Add(old.Fifo.ElementAtOrDefault(index));
-            if (old.Groups.Last.TryGetValue(index, out var last)) node.Groups.Last[sender.Index] = last;
+            if (old.Groups.LastCounterBySender.TryGetValue(index, out var last)) node.Groups.LastCounterBySender[sender.Index] = last;
         }
 
         var (from, to) = (old.Groups, node.Groups);
@@ -101,14 +101,14 @@ public sealed partial class HistoryChecker
         foreach (var (counter, sent) in from.Sent.Where(static pair => pair.Value.Outcome is null)) to.Sent.Add(counter, sent);
     }
 
-    private void CarryQuorum(IncarnationRecord old, HistoryChecker before)
+    private void CarryOverQuorum(IncarnationRecord old, HistoryChecker before)
     {
         var index = IndexOf(old.Name);
-        if (before._verdicts.TryGetValue(old.Index, out var verdict)) _verdicts[index] = verdict;
-        foreach (var ring in new[] { verdict.View?.Id.Ring, old.Epoch?.Ring.Id }.OfType<RingId>())
+        if (before._quorumStates.TryGetValue(old.Index, out var quorumState)) _quorumStates[index] = quorumState;
+        foreach (var ring in new[] { quorumState.View?.Id.Ring, old.Epoch?.Ring.Id }.OfType<RingId>())
         {
-            if (before._verdictsOfRing.TryGetValue(ring, out var verdicts)) _verdictsOfRing[ring] = verdicts;
-            if (before._verdictsTold.TryGetValue((old.Index, ring), out var told)) _verdictsTold[(index, ring)] = told;
+            if (before._quorumStatesByRing.TryGetValue(ring, out var ringStates)) _quorumStatesByRing[ring] = ringStates;
+            if (before._quorumReportCounts.TryGetValue((old.Index, ring), out var reportCount)) _quorumReportCounts[(index, ring)] = reportCount;
             if (before._primaries.Contains(ring)) _primaries.Add(ring);
         }
     }

@@ -10,27 +10,27 @@ public sealed partial class HistoryChecker
     public void Installed(int incarnation, long at, ViewId id, IReadOnlyList<ViewMember> members)
     {
         var node = _incarnations[incarnation];
-        var view = Record(node, id, members);
-        node.Events.Add(new HistoryEvent(HistoryEventKind.View, at, view.Graph));
+        var view = GetOrAddView(node, id, members);
+        node.Events.Add(new HistoryEvent(HistoryEventKind.View, at, view.GraphIndex));
         view.InstalledBy.Add(node.Index);
-        if (!view.MemberSet.Contains(node.Index)) Broken("I8", $"{node} installed {view} without being a member of it");
+        if (!view.MemberSet.Contains(node.Index)) ReportViolation("I8", $"{node} installed {view} without being a member of it");
 
         var before = node.View;
         node.View = view;
-        if (!Alternates(node, before, view)) return;
+        if (!CheckViewsAlternate(node, before, view)) return;
         if (id.IsTransitional) EnterTransitional(node, before!, view);
         else EnterRegular(node, before, view);
         ForgetAbsentSenders(node, view);
-        InstalledForGroups(node, before, view);
+        UpdateGroupsForView(node, before, view);
     }
 
-    private ViewRecord Record(IncarnationRecord node, ViewId id, IReadOnlyList<ViewMember> members)
+    private ViewRecord GetOrAddView(IncarnationRecord node, ViewId id, IReadOnlyList<ViewMember> members)
     {
         ref var known = ref CollectionsMarshal.GetValueRefOrAddDefault(_views, id, out var exists);
         if (exists)
         {
             if (!members.SequenceEqual(known!.Members))
-                Broken("I7", $"{node} installed {id} with members ({string.Join(',', members.Select(member => member.Node.Value))}), but other nodes installed {known}");
+                ReportViolation("I7", $"{node} installed {id} with members ({string.Join(',', members.Select(member => member.Node.Value))}), but other nodes installed {known}");
             return known;
         }
         known = new ViewRecord(_graph.Count, id, [.. members]);
@@ -38,43 +38,43 @@ public sealed partial class HistoryChecker
         if (!id.IsTransitional)
         {
             RegularViews++;
-            Ring(id.Ring).Regular = known;
+            GetOrAddRing(id.Ring).Regular = known;
         }
         var view = known;
-        foreach (var member in members) view.MemberSet.Add(Incarnation(member).Index);
+        foreach (var member in members) view.MemberSet.Add(GetOrAddIncarnation(member).Index);
         return view;
     }
 
-    private bool Alternates(IncarnationRecord node, ViewRecord? before, ViewRecord view)
+    private bool CheckViewsAlternate(IncarnationRecord node, ViewRecord? before, ViewRecord view)
     {
         var mustBeRegular = before is null || before.Id.IsTransitional;
         if (mustBeRegular != view.Id.IsTransitional) return true;
-        Broken("I9", before is null ? $"{node} installed {view} as its first view" : $"{node} installed {view} directly after {before}");
+        ReportViolation("I9", before is null ? $"{node} installed {view} as its first view" : $"{node} installed {view} directly after {before}");
         return false;
     }
 
     private void EnterTransitional(IncarnationRecord node, ViewRecord before, ViewRecord view)
     {
         node.Epoch!.Transitional = view;
-        if (view.Id.OldRing != before.Id.Ring) Broken("I10", $"{node} installed {view}, whose old ring is not the ring of {before}");
-        Comes(node, view, before);
+        if (view.Id.OldRing != before.Id.Ring) ReportViolation("I10", $"{node} installed {view}, whose old ring is not the ring of {before}");
+        CheckTransitionalIsSubset(node, view, before);
     }
 
     private void EnterRegular(IncarnationRecord node, ViewRecord? before, ViewRecord view)
     {
         if (before is not null)
         {
-            if (view.Id.Ring != before.Id.Ring) Broken("I10", $"{node} installed {view}, which is not the new ring of {before}");
-            Comes(node, before, view);
+            if (view.Id.Ring != before.Id.Ring) ReportViolation("I10", $"{node} installed {view}, which is not the new ring of {before}");
+            CheckTransitionalIsSubset(node, before, view);
         }
         var identity = node.Identity;
         if (identity.HasInstalled && view.Id.Ring.Sequence <= identity.LastSequence)
-            Broken("I11", $"{node} installed {view} after ring sequence {identity.LastSequence:x}");
+            ReportViolation("I11", $"{node} installed {view} after ring sequence {identity.LastSequence:x}");
         identity.LastSequence = Math.Max(identity.LastSequence, view.Id.Ring.Sequence);
         identity.HasInstalled = true;
 
-        if (node.Epoch is { } epoch) Close(epoch);
-        var ring = Ring(view.Id.Ring);
+        if (node.Epoch is { } epoch) CloseEpoch(epoch);
+        var ring = GetOrAddRing(view.Id.Ring);
         if (node.EpochOf(ring) is not null) return;
         var next = new Epoch(node, ring, node.JoinsLate && before is null);
         ring.Epochs.Add(next);
@@ -82,41 +82,41 @@ public sealed partial class HistoryChecker
     }
 
     /// <summary>Checks that every member of a transitional view is also a member of the adjacent regular view.</summary>
-    private void Comes(IncarnationRecord node, ViewRecord transitional, ViewRecord regular)
+    private void CheckTransitionalIsSubset(IncarnationRecord node, ViewRecord transitional, ViewRecord regular)
     {
         foreach (var member in transitional.Members)
         {
-            if (!regular.MemberSet.Contains(Incarnation(member).Index))
-                Broken("I10", $"{node} installed {transitional} with {member.Node}/{(ushort)member.Incarnation:x4}, which is not in {regular}");
+            if (!regular.MemberSet.Contains(GetOrAddIncarnation(member).Index))
+                ReportViolation("I10", $"{node} installed {transitional} with {member.Node}/{(ushort)member.Incarnation:x4}, which is not in {regular}");
         }
     }
 
-    private void Close(Epoch epoch)
+    private void CloseEpoch(Epoch epoch)
     {
         epoch.IsClosed = true;
         if (epoch.IsPartial) return;
         CheckOwnMessages(epoch);
-        if (epoch.Transitional is not { } through) return;
-        if (through.FirstClosed is not { } first)
+        if (epoch.Transitional is not { } transitional) return;
+        if (transitional.FirstClosed is not { } first)
         {
-            through.FirstClosed = epoch;
+            transitional.FirstClosed = epoch;
             return;
         }
-        if (first.Count == epoch.Count && first.Chain == epoch.Chain) return;
+        if (first.Count == epoch.Count && first.DeliveryHash == epoch.DeliveryHash) return;
         var difference = epoch.Ring.Order.Find(message => message.DeliveredBy.Contains(first.Owner.Index) != message.DeliveredBy.Contains(epoch.Owner.Index));
-        Broken(
+        ReportViolation(
             "I23",
-            $"{first.Owner} and {epoch.Owner} both installed {through} but delivered {first.Count} and {epoch.Count} messages of ring {epoch.Ring.Id}",
-            difference is null ? "the same messages in a different order" : Who(difference));
+            $"{first.Owner} and {epoch.Owner} both installed {transitional} but delivered {first.Count} and {epoch.Count} messages of ring {epoch.Ring.Id}",
+            difference is null ? "the same messages in a different order" : DescribeDeliveries(difference));
     }
 
     private void CheckOwnMessages(Epoch epoch)
     {
         var order = epoch.Ring.Order;
-        for (var place = epoch.FirstSkipped >= 0 ? epoch.FirstSkipped : epoch.Position; place < order.Count; place++)
+        for (var position = epoch.FirstSkipped >= 0 ? epoch.FirstSkipped : epoch.Position; position < order.Count; position++)
         {
-            if (order[place].Sender != epoch.Owner || order[place].DeliveredBy.Contains(epoch.Owner.Index)) continue;
-            Broken("I22", $"{epoch.Owner} left ring {epoch.Ring.Id} without delivering its own {order[place]}", Who(order[place]));
+            if (order[position].Sender != epoch.Owner || order[position].DeliveredBy.Contains(epoch.Owner.Index)) continue;
+            ReportViolation("I22", $"{epoch.Owner} left ring {epoch.Ring.Id} without delivering its own {order[position]}", DescribeDeliveries(order[position]));
             return;
         }
     }

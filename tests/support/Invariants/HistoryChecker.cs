@@ -20,11 +20,11 @@ public sealed record HistoryEnding
     /// <summary>Whether the liveness invariants apply: no message is in flight, and no fault was active for twice the sum of the token and consensus timeouts.</summary>
     public bool IsQuiesced { get; init; }
 
-    /// <summary>The sets of incarnations that can reach each other and no other node, as indexes from <see cref="HistoryChecker.Begin"/>. Null if unknown.</summary>
+    /// <summary>The sets of incarnations that can reach each other and no other node, as indexes from <see cref="HistoryChecker.AddIncarnation"/>. Null if unknown.</summary>
     public IReadOnlyList<IReadOnlyList<int>>? Cliques { get; init; }
 
     /// <summary>The time after which no event justifies a new view (I15). Null if there is no such time.</summary>
-    public long? CalmSince { get; init; }
+    public long? StableSince { get; init; }
 }
 
 /// <summary>The test oracle for a cluster history. It receives the events of all incarnations in time order and checks the invariants I1 to I40.</summary>
@@ -67,9 +67,9 @@ public sealed partial class HistoryChecker(HistoryOptions options)
     /// <param name="hasDisk">False if the node starts without the disk of its previous run, which makes it a new identity for I11.</param>
     /// <param name="joinsLate">True if recording starts after the incarnation has already been running.</param>
     /// <param name="recordsSends">False if only its deliveries are recorded. The first delivery of each of its messages then counts as the send.</param>
-    public int Begin(ViewMember node, bool hasDisk = true, bool joinsLate = false, bool recordsSends = true)
+    public int AddIncarnation(ViewMember node, bool hasDisk = true, bool joinsLate = false, bool recordsSends = true)
     {
-        var incarnation = Incarnation(node);
+        var incarnation = GetOrAddIncarnation(node);
         incarnation.IsObserved = true;
         incarnation.RecordsSends = recordsSends;
         incarnation.JoinsLate = joinsLate;
@@ -80,22 +80,22 @@ public sealed partial class HistoryChecker(HistoryOptions options)
         return incarnation.Index;
     }
 
-    /// <summary>Returns the index of an incarnation that <see cref="Begin"/> registered or that another node's events mention.</summary>
-    public int IndexOf(ViewMember node) => Incarnation(node).Index;
+    /// <summary>Returns the index of an incarnation that <see cref="AddIncarnation"/> registered or that another node's events mention.</summary>
+    public int IndexOf(ViewMember node) => GetOrAddIncarnation(node).Index;
 
     /// <summary>Returns the events of one incarnation in the order in which they occurred.</summary>
     public IReadOnlyList<HistoryEvent> Events(int incarnation) => _incarnations[incarnation].Events;
 
     /// <summary>Formats an event together with the message or view that it refers to.</summary>
-    public string Describe(HistoryEvent happened) =>
-        happened.Subject < 0 ? happened.Kind.ToString() : $"{happened.Kind} {_graph[happened.Subject]}";
+    public string Describe(HistoryEvent historyEvent) =>
+        historyEvent.Subject < 0 ? historyEvent.Kind.ToString() : $"{historyEvent.Kind} {_graph[historyEvent.Subject]}";
 
     /// <summary>Records that a node accepted a message for sending.</summary>
     public void Sent(int incarnation, long at, ulong counter, ulong hash, int size, DeliveryLevel level)
     {
         var sender = _incarnations[incarnation];
-        var message = Message(sender, counter);
-        if (message.IsSent) Broken("I1", $"{sender} accepted two messages with the same counter {counter}", message.ToString());
+        var message = GetOrAddMessage(sender, counter);
+        if (message.IsSent) ReportViolation("I1", $"{sender} accepted two messages with the same counter {counter}", message.ToString());
         message.IsSent = true;
         message.SentAt = at;
         message.Hash = hash;
@@ -105,21 +105,21 @@ public sealed partial class HistoryChecker(HistoryOptions options)
         if (sender.Epoch is { Position: > 0 } epoch)
         {
             var last = epoch.Ring.Order[epoch.Position - 1];
-            (message.SeenRing, message.SeenSeq, message.SeenIndex) = (epoch.Ring, last.Seq, last.Index);
+            (message.PredecessorRing, message.PredecessorSeq, message.PredecessorIndex) = (epoch.Ring, last.Seq, last.Index);
         }
         Sends++;
-        sender.Events.Add(new HistoryEvent(HistoryEventKind.Send, at, message.Graph));
+        sender.Events.Add(new HistoryEvent(HistoryEventKind.Send, at, message.GraphIndex));
     }
 
     /// <summary>Records that a sender withdrew a message that it had accepted.</summary>
     public void Failed(int incarnation, long at, ulong counter)
     {
         var sender = _incarnations[incarnation];
-        var message = Message(sender, counter);
+        var message = GetOrAddMessage(sender, counter);
         message.IsFailed = true;
-        if (sender.Groups.Sent.ContainsKey(counter)) Tell(sender, counter, "failed");
-        sender.Events.Add(new HistoryEvent(HistoryEventKind.Failed, at, message.Graph));
-        if (message.Ring is not null) Broken("I24", $"{sender} withdrew {message}, but it was delivered", Who(message));
+        if (sender.Groups.Sent.ContainsKey(counter)) RecordOutcome(sender, counter, "failed");
+        sender.Events.Add(new HistoryEvent(HistoryEventKind.Failed, at, message.GraphIndex));
+        if (message.Ring is not null) ReportViolation("I24", $"{sender} withdrew {message}, but it was delivered", DescribeDeliveries(message));
     }
 
     /// <summary>Records that a node took part in a recovery of its old ring with the given members, whether or not the recovery completed.</summary>
@@ -128,7 +128,7 @@ public sealed partial class HistoryChecker(HistoryOptions options)
         if (_incarnations[incarnation].Epoch is not { } epoch || epoch.Ring.Id != old) return;
         foreach (var member in members)
         {
-            if (!epoch.Recovered.Contains(member)) epoch.Recovered.Add(member);
+            if (!epoch.RecoveryPeers.Contains(member)) epoch.RecoveryPeers.Add(member);
         }
     }
 
@@ -147,7 +147,7 @@ public sealed partial class HistoryChecker(HistoryOptions options)
         _incarnations[incarnation].Events.Add(new HistoryEvent(kind, at, -1));
     }
 
-    private IncarnationRecord Incarnation(ViewMember name)
+    private IncarnationRecord GetOrAddIncarnation(ViewMember name)
     {
         if (_byName.TryGetValue(name, out var known)) return known;
         var fresh = new IncarnationRecord(_incarnations.Count, name, new Identity());
@@ -156,13 +156,13 @@ public sealed partial class HistoryChecker(HistoryOptions options)
         return fresh;
     }
 
-    private RingRecord Ring(RingId id)
+    private RingRecord GetOrAddRing(RingId id)
     {
         ref var ring = ref CollectionsMarshal.GetValueRefOrAddDefault(_rings, id, out _);
         return ring ??= new RingRecord(id);
     }
 
-    private MessageRecord Message(IncarnationRecord sender, ulong counter)
+    private MessageRecord GetOrAddMessage(IncarnationRecord sender, ulong counter)
     {
         if (sender.Messages.TryGetValue(counter, out var known)) return known;
         var fresh = new MessageRecord(_graph.Count, sender, counter);
@@ -171,12 +171,12 @@ public sealed partial class HistoryChecker(HistoryOptions options)
         return fresh;
     }
 
-    private void Broken(string id, string sentence, params ReadOnlySpan<string> events)
+    private void ReportViolation(string id, string description, params ReadOnlySpan<string> events)
     {
-        if (_violations.Count < ViolationsMax) _violations.Add(new Violation(id, sentence, events.ToArray()));
+        if (_violations.Count < ViolationsMax) _violations.Add(new Violation(id, description, events.ToArray()));
     }
 
-    private string Who(MessageRecord message)
+    private string DescribeDeliveries(MessageRecord message)
     {
         var nodes = _incarnations.Where(incarnation => message.DeliveredBy.Contains(incarnation.Index)).Select(incarnation => incarnation.ToString());
         return $"{message}, delivered by {string.Join(' ', nodes)}";

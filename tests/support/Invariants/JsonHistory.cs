@@ -23,13 +23,13 @@ public sealed class JsonHistory
     {
         ViewMember? self = null;
         var number = 0;
-        foreach (var happened in Parse(lines))
+        foreach (var jsonEvent in Parse(lines))
         {
             number++;
-            var kind = happened.GetProperty("event").GetString();
+            var kind = jsonEvent.GetProperty("event").GetString();
             if (kind == "cut") throw new FormatException($"the ring tail stream of node {node} was interrupted at line {number} and is incomplete");
-            if (self is null && kind == "view") self = Members(happened).Find(member => member.Node == node);
-            _events.Add((happened.GetProperty("t_ns").GetInt64(), _streams.Count, number, happened));
+            if (self is null && kind == "view") self = ReadMembers(jsonEvent).Find(member => member.Node == node);
+            _events.Add((jsonEvent.GetProperty("t_ns").GetInt64(), _streams.Count, number, jsonEvent));
         }
         _streams.Add(self ?? throw new FormatException($"the ring tail stream of node {node} has no view that includes node {node}"));
         return self.Value;
@@ -38,7 +38,7 @@ public sealed class JsonHistory
     /// <summary>Adds the output of one <c>ring send</c> command that sent messages through the given incarnation.</summary>
     public void AddSends(ViewMember sender, DeliveryLevel level, IEnumerable<string> lines)
     {
-        foreach (var happened in Parse(lines)) _sends.Add((sender, happened));
+        foreach (var jsonEvent in Parse(lines)) _sends.Add((sender, jsonEvent));
         _levels[sender] = level;
     }
 
@@ -47,23 +47,23 @@ public sealed class JsonHistory
     {
         var checker = new HistoryChecker(new HistoryOptions { AllObserved = false, RecoveriesRecorded = false });
         var senders = _sends.Select(send => send.Sender).ToHashSet();
-        foreach (var stream in _streams) checker.Begin(stream, joinsLate: tailsJoinLate, recordsSends: senders.Contains(stream));
-        foreach (var (sender, happened) in _sends) ReadSend(checker, checker.IndexOf(sender), sender, happened);
-        foreach (var (at, stream, _, happened) in _events.OrderBy(entry => entry.At).ThenBy(entry => entry.Stream).ThenBy(entry => entry.Line))
+        foreach (var stream in _streams) checker.AddIncarnation(stream, joinsLate: tailsJoinLate, recordsSends: senders.Contains(stream));
+        foreach (var (sender, jsonEvent) in _sends) ReadSend(checker, checker.IndexOf(sender), sender, jsonEvent);
+        foreach (var (at, stream, _, jsonEvent) in _events.OrderBy(entry => entry.At).ThenBy(entry => entry.Stream).ThenBy(entry => entry.Line))
         {
-            ReadTail(checker, checker.IndexOf(_streams[stream]), at, happened);
+            ReadTail(checker, checker.IndexOf(_streams[stream]), at, jsonEvent);
         }
         return checker;
     }
 
-    private void ReadSend(HistoryChecker checker, int sender, ViewMember name, JsonElement happened)
+    private void ReadSend(HistoryChecker checker, int sender, ViewMember name, JsonElement jsonEvent)
     {
-        var at = happened.GetProperty("t_ns").GetInt64();
-        var counter = happened.GetProperty("counter").GetUInt64();
-        switch (happened.GetProperty("event").GetString())
+        var at = jsonEvent.GetProperty("t_ns").GetInt64();
+        var counter = jsonEvent.GetProperty("counter").GetUInt64();
+        switch (jsonEvent.GetProperty("event").GetString())
         {
             case "sent":
-                checker.Sent(sender, at, counter, Hash(happened), happened.GetProperty("size").GetInt32(), _levels[name]);
+                checker.Sent(sender, at, counter, ReadHash(jsonEvent), jsonEvent.GetProperty("size").GetInt32(), _levels[name]);
                 break;
             case "failed":
                 checker.Failed(sender, at, counter);
@@ -73,24 +73,24 @@ public sealed class JsonHistory
         }
     }
 
-    private static void ReadTail(HistoryChecker checker, int node, long at, JsonElement happened)
+    private static void ReadTail(HistoryChecker checker, int node, long at, JsonElement jsonEvent)
     {
-        switch (happened.GetProperty("event").GetString())
+        switch (jsonEvent.GetProperty("event").GetString())
         {
             case "view":
-                checker.Installed(node, at, ParseViewId(happened.GetProperty("id").GetString()!), Members(happened));
+                checker.Installed(node, at, ParseViewId(jsonEvent.GetProperty("id").GetString()!), ReadMembers(jsonEvent));
                 break;
             case "message":
                 var delivery = new Delivery(
-                    ParseRingId(happened.GetProperty("ring_id").GetString()!),
-                    new Seq(happened.GetProperty("seq").GetUInt64()),
-                    happened.GetProperty("index").GetInt32(),
-                    new NodeId(happened.GetProperty("sender").GetUInt16()),
-                    Boot(happened),
-                    happened.GetProperty("counter").GetUInt64(),
-                    happened.GetProperty("level").GetString() == "safe" ? DeliveryLevel.Safe : DeliveryLevel.Agreed,
+                    ParseRingId(jsonEvent.GetProperty("ring_id").GetString()!),
+                    new Seq(jsonEvent.GetProperty("seq").GetUInt64()),
+                    jsonEvent.GetProperty("index").GetInt32(),
+                    new NodeId(jsonEvent.GetProperty("sender").GetUInt16()),
+                    ReadIncarnation(jsonEvent),
+                    jsonEvent.GetProperty("counter").GetUInt64(),
+                    jsonEvent.GetProperty("level").GetString() == "safe" ? DeliveryLevel.Safe : DeliveryLevel.Agreed,
                     0);
-                checker.Delivered(node, at, delivery, Hash(happened), happened.GetProperty("size").GetInt32());
+                checker.Delivered(node, at, delivery, ReadHash(jsonEvent), jsonEvent.GetProperty("size").GetInt32());
                 break;
             case var other:
                 throw new FormatException($"unexpected event '{other}' in the output of ring tail");
@@ -119,16 +119,16 @@ public sealed class JsonHistory
         return new ViewId(ParseRingId(text[2..slash]), ParseRingId(text[(slash + 1)..]));
     }
 
-    private static List<ViewMember> Members(JsonElement view) =>
-        [.. view.GetProperty("members").EnumerateArray().Select(member => new ViewMember(new NodeId(member.GetProperty("node").GetUInt16()), Boot(member)))];
+    private static List<ViewMember> ReadMembers(JsonElement view) =>
+        [.. view.GetProperty("members").EnumerateArray().Select(member => new ViewMember(new NodeId(member.GetProperty("node").GetUInt16()), ReadIncarnation(member)))];
 
-    private static ulong Boot(JsonElement element)
+    private static ulong ReadIncarnation(JsonElement element)
     {
         var text = element.GetProperty("boot").GetString()!;
         return ulong.Parse(text.Length > 16 ? text[^16..] : text, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
     }
 
-    private static ulong Hash(JsonElement element) =>
+    private static ulong ReadHash(JsonElement element) =>
         ulong.Parse(element.GetProperty("sha256").GetString()!, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
 
     private static IEnumerable<JsonElement> Parse(IEnumerable<string> lines)

@@ -4,12 +4,12 @@ namespace Membership.Invariants;
 
 /// <summary>An invariant violation, with a description and the events that show it.</summary>
 /// <param name="Id">The invariant, I1 to I40 in docs/protocol/invariants.md.</param>
-/// <param name="Sentence">A description of the violation and the nodes involved.</param>
+/// <param name="Description">A description of the violation and the nodes involved.</param>
 /// <param name="Events">The relevant events, oldest first.</param>
-public sealed record Violation(string Id, string Sentence, IReadOnlyList<string> Events)
+public sealed record Violation(string Id, string Description, IReadOnlyList<string> Events)
 {
     /// <summary>Formats the invariant id and the description, followed by one line per event.</summary>
-    public override string ToString() => $"{Id}: {Sentence}{string.Concat(Events.Select(line => $"\n    {line}"))}";
+    public override string ToString() => $"{Id}: {Description}{string.Concat(Events.Select(line => $"\n    {line}"))}";
 }
 
 /// <summary>The type of an event in a recorded history.</summary>
@@ -42,10 +42,10 @@ public enum HistoryEventKind
 public readonly record struct HistoryEvent(HistoryEventKind Kind, long At, int Subject);
 
 /// <summary>One message: the attributes that its sender recorded, and its position in the total order.</summary>
-internal sealed class MessageRecord(int graph, IncarnationRecord sender, ulong counter)
+internal sealed class MessageRecord(int graphIndex, IncarnationRecord sender, ulong counter)
 {
     /// <summary>The message's vertex in the ordering graph (I16). Also used as <see cref="HistoryEvent.Subject"/>.</summary>
-    public int Graph { get; } = graph;
+    public int GraphIndex { get; } = graphIndex;
 
     public IncarnationRecord Sender { get; } = sender;
 
@@ -67,11 +67,11 @@ internal sealed class MessageRecord(int graph, IncarnationRecord sender, ulong c
     public int ViewsAtSend { get; set; }
 
     /// <summary>The ring of the last message that the sender delivered before sending this one. The next two properties hold that message's position.</summary>
-    public RingRecord? SeenRing { get; set; }
+    public RingRecord? PredecessorRing { get; set; }
 
-    public ulong SeenSeq { get; set; }
+    public ulong PredecessorSeq { get; set; }
 
-    public int SeenIndex { get; set; }
+    public int PredecessorIndex { get; set; }
 
     /// <summary>The ring that ordered the message. Null until a node delivers the message.</summary>
     public RingRecord? Ring { get; set; }
@@ -95,9 +95,9 @@ internal sealed class MessageRecord(int graph, IncarnationRecord sender, ulong c
 }
 
 /// <summary>A view as reported by the first incarnation that installed it.</summary>
-internal sealed class ViewRecord(int graph, ViewId id, ViewMember[] members)
+internal sealed class ViewRecord(int graphIndex, ViewId id, ViewMember[] members)
 {
-    public int Graph { get; } = graph;
+    public int GraphIndex { get; } = graphIndex;
 
     public ViewId Id { get; } = id;
 
@@ -162,7 +162,7 @@ internal sealed class Epoch(IncarnationRecord owner, RingRecord ring, bool isPar
     public int FirstSkipped { get; set; } = -1;
 
     /// <summary>An order-dependent hash of the delivered messages, used to check I23 and I24.</summary>
-    public ulong Chain { get; set; }
+    public ulong DeliveryHash { get; set; }
 
     public int Count { get; set; }
 
@@ -171,7 +171,7 @@ internal sealed class Epoch(IncarnationRecord owner, RingRecord ring, bool isPar
     public bool IsClosed { get; set; }
 
     /// <summary>The nodes that took part with the owner in a recovery of this ring, whether or not the recovery completed (I28).</summary>
-    public List<Links.NodeId> Recovered { get; } = [];
+    public List<Links.NodeId> RecoveryPeers { get; } = [];
 }
 
 /// <summary>The recorded history of one incarnation, which is one run of a node's daemon.</summary>

@@ -11,9 +11,9 @@ public sealed record KeeperScenario(string Name, IReadOnlyList<string> Steps)
 
     public static KeeperScenario Find(string name) => All.Single(scenario => scenario.Name == name);
 
-    private static IEnumerable<KeeperScenario> Read([CallerFilePath] string here = "")
+    private static IEnumerable<KeeperScenario> Read([CallerFilePath] string sourcePath = "")
     {
-        var lines = File.ReadLines(Path.Combine(Path.GetDirectoryName(here)!, "scenarios.txt")).Where(static line => line.Length > 0 && line[0] != '#').ToList();   // scenarios.txt is in the same folder as this source file
+        var lines = File.ReadLines(Path.Combine(Path.GetDirectoryName(sourcePath)!, "scenarios.txt")).Where(static line => line.Length > 0 && line[0] != '#').ToList();   // scenarios.txt is in the same folder as this source file
         for (var first = 0; first < lines.Count;)
         {
             var steps = lines.Skip(first + 1).TakeWhile(static line => line[0] == ' ').Select(static line => line.Trim()).ToList();

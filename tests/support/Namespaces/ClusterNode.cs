@@ -56,11 +56,11 @@ public sealed class ClusterNode : IDisposable
     public NodeApi Api => _api ??= new NodeApi(SocketPath);
 
     /// <summary>Starts the daemon without waiting for it to become ready.</summary>
-    public void Start(params ReadOnlySpan<string> moreArguments)
+    public void Start(params ReadOnlySpan<string> extraArguments)
     {
         if (IsRunning) throw new InvalidOperationException($"{Name} is already running");
         _runs.Add(DaemonProcess.StartProgram(DaemonProgram.Daemon, _cluster.Network.Namespace(Id), _cluster.Errors,
-            ["--config", ConfigurationPath, "--node", Name, "--state-dir", StateDirectory, "--socket", SocketPath, .. moreArguments]));
+            ["--config", ConfigurationPath, "--node", Name, "--state-dir", StateDirectory, "--socket", SocketPath, .. extraArguments]));
     }
 
     /// <summary>Returns the current regular view, or null if the daemon does not respond or has no view yet.</summary>

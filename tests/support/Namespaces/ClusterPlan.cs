@@ -12,7 +12,7 @@ public sealed record ClusterPlan
     public int Links { get; init; } = 1;
 
     /// <summary>The number of extra hosts (namespaces) that are attached to the same bridges but are not cluster nodes.</summary>
-    public int Strangers { get; init; }
+    public int ExternalHosts { get; init; }
 
     /// <summary>The value of <c>timing</c> in the configuration file.</summary>
     public string Timing { get; init; } = "lan";
@@ -30,10 +30,10 @@ public sealed record ClusterPlan
     public string Quorum { get; init; } = "{ mode: majority }";
 
     /// <summary>Additional top-level YAML lines for the configuration file.</summary>
-    public string MoreConfiguration { get; init; } = "";
+    public string ExtraConfiguration { get; init; } = "";
 
     /// <summary>True if the configuration has resources, in which case each daemon starts a keeper.</summary>
-    public bool HasResources => MoreConfiguration.Contains("resources:", StringComparison.Ordinal);
+    public bool HasResources => ExtraConfiguration.Contains("resources:", StringComparison.Ordinal);
 
     /// <summary>If set, each state directory is a tmpfs of this size, for example <c>64k</c>.</summary>
     public string? StateDirectorySize { get; init; }

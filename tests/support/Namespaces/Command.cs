@@ -5,7 +5,7 @@ namespace Membership.Namespaces;
 /// <summary>Runs external programs and captures their output.</summary>
 public static class Command
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>Runs a program to completion and returns its standard output.</summary>
     /// <exception cref="CommandFailedException">The program failed to start, exited with a non-zero code, or ran longer than 20 s.</exception>
@@ -19,7 +19,7 @@ public static class Command
     /// <summary>Runs a program to completion and returns its exit code and output.</summary>
     /// <exception cref="CommandFailedException">The program failed to start or ran longer than 20 s.</exception>
     public static (int Code, string Output, string Error) Execute(string program, params ReadOnlySpan<string> arguments) =>
-        Execute(program, Limit, arguments);
+        Execute(program, DefaultTimeout, arguments);
 
     /// <summary>Runs a program to completion with a custom timeout and returns its exit code and output.</summary>
     /// <exception cref="CommandFailedException">The program failed to start or ran longer than <paramref name="limit"/>.</exception>

@@ -6,7 +6,7 @@ namespace Membership.Namespaces;
 public sealed class DaemonProcess : IDisposable
 {
     /// <summary>How long to wait for the end of the log. A keeper that the daemon started keeps the pipe open.</summary>
-    private static readonly TimeSpan LogEndMax = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan LogDrainTimeout = TimeSpan.FromMilliseconds(200);
 
     private readonly Process _process;
     private readonly List<(TimeSpan At, string Text)> _lines = [];
@@ -43,11 +43,11 @@ public sealed class DaemonProcess : IDisposable
         foreach (var argument in arguments) start.ArgumentList.Add(argument);
         var process = new Process { StartInfo = start };
         var daemon = new DaemonProcess(process, errors);
-        process.OutputDataReceived += (_, line) => daemon.Keep(line.Data);
+        process.OutputDataReceived += (_, line) => daemon.AppendLogLine(line.Data);
         process.ErrorDataReceived += (_, line) =>
         {
             if (line.Data is null) daemon._logEnded.TrySetResult();
-            daemon.Keep(line.Data);
+            daemon.AppendLogLine(line.Data);
         };
         process.Start();
         process.BeginOutputReadLine();
@@ -94,7 +94,7 @@ public sealed class DaemonProcess : IDisposable
 
     /// <summary>Waits for the process to exit and returns its exit code.</summary>
     /// <exception cref="TimeoutException">The process is still running at the deadline. The message includes the end of its log.</exception>
-    public async Task<int> ExitAsync(TimeSpan deadline)
+    public async Task<int> WaitForExitAsync(TimeSpan deadline)
     {
         using var limit = new CancellationTokenSource(deadline);
         try
@@ -147,12 +147,12 @@ public sealed class DaemonProcess : IDisposable
         if (_isDisposed) return;
         _isDisposed = true;
         Stop();
-        _logEnded.Task.Wait(LogEndMax);
+        _logEnded.Task.Wait(LogDrainTimeout);
         _process.Dispose();
         if (_ownsErrors) _errors.ThrowIfAny();
     }
 
-    private void Keep(string? line)
+    private void AppendLogLine(string? line)
     {
         if (line is null) return;
         _errors.Inspect(line);

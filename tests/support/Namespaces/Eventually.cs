@@ -5,25 +5,25 @@ namespace Membership.Namespaces;
 /// <summary>Polls for a condition until a deadline, so that tests need not sleep for a guessed time.</summary>
 public static class Eventually
 {
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(15);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(15);
 
     /// <summary>Polls until the condition holds and returns the elapsed time.</summary>
-    /// <param name="what">A description of the expected state, for the timeout message.</param>
-    /// <exception cref="TimeoutException">The deadline passed. The message includes <paramref name="what"/> and the result of <paramref name="seen"/>.</exception>
-    public static async Task<TimeSpan> HoldsAsync(string what, TimeSpan deadline, Func<Task<bool>> condition, Func<string>? seen = null)
+    /// <param name="description">A description of the expected state, for the timeout message.</param>
+    /// <exception cref="TimeoutException">The deadline passed. The message includes <paramref name="description"/> and the result of <paramref name="describeState"/>.</exception>
+    public static async Task<TimeSpan> HoldsAsync(string description, TimeSpan deadline, Func<Task<bool>> condition, Func<string>? describeState = null)
     {
         var started = Stopwatch.GetTimestamp();
         while (!await condition())
         {
             if (Stopwatch.GetElapsedTime(started) > deadline)
-                throw new TimeoutException($"timed out after {deadline.TotalSeconds:0.##} s waiting for: {what}{(seen is null ? "" : $"; last observed: {seen()}")}");
-            await Task.Delay(Pace);
+                throw new TimeoutException($"timed out after {deadline.TotalSeconds:0.##} s waiting for: {description}{(describeState is null ? "" : $"; last observed: {describeState()}")}");
+            await Task.Delay(PollInterval);
         }
 
         return Stopwatch.GetElapsedTime(started);
     }
 
     /// <inheritdoc cref="HoldsAsync(string, TimeSpan, Func{Task{bool}}, Func{string}?)"/>
-    public static Task<TimeSpan> HoldsAsync(string what, TimeSpan deadline, Func<bool> condition, Func<string>? seen = null) =>
-        HoldsAsync(what, deadline, () => Task.FromResult(condition()), seen);
+    public static Task<TimeSpan> HoldsAsync(string description, TimeSpan deadline, Func<bool> condition, Func<string>? describeState = null) =>
+        HoldsAsync(description, deadline, () => Task.FromResult(condition()), describeState);
 }

@@ -16,12 +16,12 @@ public sealed class LoopbackCluster : IAsyncDisposable
     // These ports are below the kernel's ephemeral range, so that no outgoing connection can take one later.
     private const int PortMin = 20_000;
     private const int PortMax = 32_000;
-    private static readonly TimeSpan FormsWithin = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan FormationTimeout = TimeSpan.FromSeconds(30);
 
     private readonly int _nodes;
     private readonly int _port;
-    private readonly string _head;
-    private readonly string _moreConfiguration;
+    private readonly string _configurationHeader;
+    private readonly string _extraConfiguration;
     private readonly DaemonProcess?[] _daemons;
     private readonly List<DaemonProcess> _runs = [];
     private readonly NodeApi?[] _apis;
@@ -29,29 +29,29 @@ public sealed class LoopbackCluster : IAsyncDisposable
 
     /// <summary>Writes the configuration and the cluster key. Does not start any daemon.</summary>
     /// <param name="nodes">The number of nodes, from 1 to 40. They are named n1, n2 and so on.</param>
-    /// <param name="moreConfiguration">Additional top-level YAML lines. <c>{api}</c> is replaced with the network and port for <c>api.tcp</c>.</param>
+    /// <param name="extraConfiguration">Additional top-level YAML lines. <c>{api}</c> is replaced with the network and port for <c>api.tcp</c>.</param>
     /// <param name="timing">The value of <c>timing</c> in the configuration file.</param>
-    public LoopbackCluster(int nodes = 3, string moreConfiguration = "", string timing = "lan")
+    public LoopbackCluster(int nodes = 3, string extraConfiguration = "", string timing = "lan")
     {
         (_nodes, _port) = (nodes, FindPort(nodes));
         _daemons = new DaemonProcess?[nodes + 1];
         _apis = new NodeApi?[nodes + 1];
         Folder = Directory.CreateTempSubdirectory("membership-loopback-").FullName;
         WritePrivate("cluster.key", $"1 active {Convert.ToBase64String(RandomNumberGenerator.GetBytes(32))}\n");
-        _head = $"cluster: loopback\nkey_file: cluster.key\ntiming: {timing}\nquorum: {{ mode: majority }}\nnodes:\n";
-        _moreConfiguration = moreConfiguration.Replace("{api}", $"127.0.2.0/24:{ApiPort}", StringComparison.Ordinal);
+        _configurationHeader = $"cluster: loopback\nkey_file: cluster.key\ntiming: {timing}\nquorum: {{ mode: majority }}\nnodes:\n";
+        _extraConfiguration = extraConfiguration.Replace("{api}", $"127.0.2.0/24:{ApiPort}", StringComparison.Ordinal);
         Configure([.. Enumerable.Range(1, nodes)]);
     }
 
     /// <summary>Rewrites the configuration file with the given nodes. Running daemons keep the old configuration until they reload it.</summary>
-    public void Configure(params int[] nodes) => Configure(nodes, votesOfFirst: 1);
+    public void Configure(params int[] nodes) => Configure(nodes, firstNodeVotes: 1);
 
     /// <inheritdoc cref="Configure(int[])"/>
-    public void Configure(IEnumerable<int> nodes, int votesOfFirst)
+    public void Configure(IEnumerable<int> nodes, int firstNodeVotes)
     {
-        var yaml = new StringBuilder(_head);
-        foreach (var node in nodes) yaml.Append(CultureInfo.InvariantCulture, $"  - {{ name: n{node}, id: {node}, votes: {(node == 1 ? votesOfFirst : 1)}, links: [\"{Address(node)}:{_port}\"] }}\n");
-        WritePrivate("membership.yaml", yaml.Append(_moreConfiguration).ToString());
+        var yaml = new StringBuilder(_configurationHeader);
+        foreach (var node in nodes) yaml.Append(CultureInfo.InvariantCulture, $"  - {{ name: n{node}, id: {node}, votes: {(node == 1 ? firstNodeVotes : 1)}, links: [\"{Address(node)}:{_port}\"] }}\n");
+        WritePrivate("membership.yaml", yaml.Append(_extraConfiguration).ToString());
     }
 
     /// <summary>Starts sending messages through a node at a steady rate, until the returned load is stopped.</summary>
@@ -64,7 +64,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
     public string Program { get; init; } = DaemonProgram.Daemon;
 
     /// <summary>Returns additional command-line arguments for the daemon of a given node.</summary>
-    public Func<int, IReadOnlyList<string>> MoreArguments { get; init; } = static _ => [];
+    public Func<int, IReadOnlyList<string>> ExtraArguments { get; init; } = static _ => [];
 
     /// <summary>
     /// Unexpected exceptions in the logs of all runs. Disposing the cluster throws for those that the test has not declared.
@@ -88,7 +88,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
     public DaemonProcess Daemon(int node) => _daemons[node] ?? throw new InvalidOperationException($"n{node} is not running");
 
     /// <summary>Creates a CA and one certificate for all nodes, at the paths where the daemons expect them.</summary>
-    public void MakeCertificates()
+    public void CreateCertificates()
     {
         _authority = CertificateAuthority.Create("loopback authority", DateTimeOffset.UtcNow, TimeSpan.FromDays(2));
         Directory.CreateDirectory(Path.Combine(Folder, "tls"));
@@ -97,7 +97,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
     }
 
     /// <summary>Issues a client certificate with the given name.</summary>
-    public TlsFiles MakeClient(string name) => Issue(name, CertificateUse.Client, []);
+    public TlsFiles IssueClientCertificate(string name) => Issue(name, CertificateUse.Client, []);
 
     /// <summary>Starts a node's daemon without waiting for it to become ready.</summary>
     public void Start(int node)
@@ -106,7 +106,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
         Directory.CreateDirectory(state, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         var daemon = _daemons[node] = DaemonProcess.StartProgram(
             Program, null, Errors, ["--config", Path.Combine(Folder, "membership.yaml"), "--node", $"n{node}", "--state-dir", state,
-                "--socket", Socket(node), .. MoreArguments(node)]);
+                "--socket", Socket(node), .. ExtraArguments(node)]);
         lock (_runs) _runs.Add(daemon);
     }
 
@@ -114,7 +114,7 @@ public sealed class LoopbackCluster : IAsyncDisposable
     public async Task StartAllAsync()
     {
         for (var node = 1; node <= _nodes; node++) Start(node);
-        await FormAsync();
+        await WaitForQuorateViewAsync();
     }
 
     /// <summary>Kills a node's daemon with SIGKILL and waits for it to exit.</summary>
@@ -125,14 +125,14 @@ public sealed class LoopbackCluster : IAsyncDisposable
     }
 
     /// <summary>Isolates a node from all others in one or both directions, or reconnects it. The daemon must run with <c>--allow-fault-injection</c>.</summary>
-    public async Task CutAsync(int node, bool isCut = true, Direction direction = Direction.Unspecified) =>
-        await Api(node).Faults.SetFaultsAsync(new SetFaultsRequest { Faults = { isCut ? [new Fault { Loss = 1, Direction = direction }] : Array.Empty<Fault>() } });
+    public async Task IsolateAsync(int node, bool isIsolated = true, Direction direction = Direction.Unspecified) =>
+        await Api(node).Faults.SetFaultsAsync(new SetFaultsRequest { Faults = { isIsolated ? [new Fault { Loss = 1, Direction = direction }] : Array.Empty<Fault>() } });
 
     /// <summary>Waits until all running nodes are members of the same quorate view.</summary>
-    public async Task FormAsync()
+    public async Task WaitForQuorateViewAsync()
     {
         var running = Enumerable.Range(1, _nodes).Where(node => _daemons[node] is not null).ToArray();
-        await Eventually.HoldsAsync($"one quorate view of {running.Length} nodes", FormsWithin, async () =>
+        await Eventually.HoldsAsync($"one quorate view of {running.Length} nodes", FormationTimeout, async () =>
         {
             var views = await Task.WhenAll(running.Select(StatusAsync));
             return views.All(status => status is { Quorate: true, View: { Transitional: false } view } && view.Id == views[0]?.View.Id && view.Members.Count == running.Length);
@@ -165,11 +165,11 @@ public sealed class LoopbackCluster : IAsyncDisposable
 
     private NodeApi Api(int node) => _apis[node] ??= new NodeApi(Socket(node));
 
-    private TlsFiles Issue(string name, CertificateUse use, IReadOnlyList<string> alternatives)
+    private TlsFiles Issue(string name, CertificateUse use, IReadOnlyList<string> alternativeNames)
     {
-        var authority = _authority ?? throw new InvalidOperationException($"call {nameof(MakeCertificates)} first");
+        var authority = _authority ?? throw new InvalidOperationException($"call {nameof(CreateCertificates)} first");
         using var signer = X509Certificate2.CreateFromPem(authority.CertificatePem, authority.KeyPem);
-        var issued = CertificateAuthority.Issue(signer, use, name, alternatives, DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
+        var issued = CertificateAuthority.Issue(signer, use, name, alternativeNames, DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
         var files = new TlsFiles { Authorities = Path.Combine(Folder, "tls", "ca.pem"), Certificate = Path.Combine(Folder, "tls", $"{name}.pem"), Key = Path.Combine(Folder, "tls", $"{name}.key") };
         WritePrivate(files.Certificate, issued.CertificatePem);
         WritePrivate(files.Key, issued.KeyPem);

@@ -8,7 +8,7 @@ namespace Membership.Namespaces;
 public sealed class NamespaceCluster : IAsyncDisposable
 {
     /// <summary>The timeout for the first view. It covers runtime startup and one membership consensus, which are slow on two busy cores.</summary>
-    public static readonly TimeSpan FormationLimit = TimeSpan.FromSeconds(20);
+    public static readonly TimeSpan FormationTimeout = TimeSpan.FromSeconds(20);
 
     private readonly List<RingRecorder> _recorders = [];
 
@@ -16,7 +16,7 @@ public sealed class NamespaceCluster : IAsyncDisposable
     {
         Plan = plan;
         Folder = Directory.CreateTempSubdirectory("membership-e2e.").FullName;
-        Network = new VirtualNetwork(plan.Nodes, plan.Links, plan.Strangers);
+        Network = new VirtualNetwork(plan.Nodes, plan.Links, plan.ExternalHosts);
         WriteConfiguration(ConfigurationPath, plan);
         Nodes = [.. Enumerable.Range(1, plan.Nodes).Select(id => new ClusterNode(this, id))];
     }
@@ -54,7 +54,7 @@ public sealed class NamespaceCluster : IAsyncDisposable
         try
         {
             foreach (var node in cluster.Nodes) node.Start();
-            await cluster.OneViewAsync(FormationLimit);
+            await cluster.WaitForViewAsync(FormationTimeout);
             return cluster;
         }
         catch
@@ -68,10 +68,10 @@ public sealed class NamespaceCluster : IAsyncDisposable
     public ClusterNode Node(int id) => Nodes[id - 1];
 
     /// <summary>Waits until all nodes are in the same view, and returns that view.</summary>
-    public Task<View> OneViewAsync(TimeSpan deadline) => OneViewAsync(deadline, [.. Nodes]);
+    public Task<View> WaitForViewAsync(TimeSpan deadline) => WaitForViewAsync(deadline, [.. Nodes]);
 
     /// <summary>Waits until the given nodes share a view that contains exactly these nodes, and returns that view.</summary>
-    public async Task<View> OneViewAsync(TimeSpan deadline, params IReadOnlyList<ClusterNode> members)
+    public async Task<View> WaitForViewAsync(TimeSpan deadline, params IReadOnlyList<ClusterNode> members)
     {
         var wanted = members.Select(node => (uint)node.Id).Order().ToArray();
         View?[] views = [];
@@ -161,7 +161,7 @@ public sealed class NamespaceCluster : IAsyncDisposable
             text.Append(null, $"  - {{ name: {plan.NodeNamePrefix}{id}, id: {id}, links: [{string.Join(", ", links)}] }}\n");
         }
 
-        File.WriteAllText(path, text.Append(plan.MoreConfiguration).ToString());
+        File.WriteAllText(path, text.Append(plan.ExtraConfiguration).ToString());
         WriteKey(plan.Secret);
     }
 

@@ -12,7 +12,7 @@ public static partial class Native
     public const int SignalContinue = 18;
     public const int SignalStop = 19;
 
-    private const int NewNetwork = 0x40000000;
+    private const int CloneNewNet = 0x40000000;
 
     /// <summary>Sends a signal to a process. Returns false if the process no longer exists.</summary>
     public static bool Signal(int pid, int signal)
@@ -24,9 +24,9 @@ public static partial class Native
     }
 
     /// <summary>Moves the calling thread into a network namespace.</summary>
-    public static void EnterNetwork(SafeFileHandle network)
+    public static void EnterNetworkNamespace(SafeFileHandle network)
     {
-        if (setns(network, NewNetwork) != 0) throw new Win32Exception(Marshal.GetLastPInvokeError(), "cannot enter the network namespace");
+        if (setns(network, CloneNewNet) != 0) throw new Win32Exception(Marshal.GetLastPInvokeError(), "cannot enter the network namespace");
     }
 
     /// <summary>Returns the effective user id of this process.</summary>

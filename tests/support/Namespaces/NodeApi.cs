@@ -9,7 +9,7 @@ namespace Membership.Namespaces;
 /// <summary>A gRPC client for one daemon that keeps working across daemon restarts. It uses the Unix socket, which is reachable from any network namespace.</summary>
 public sealed class NodeApi : IDisposable
 {
-    private static readonly TimeSpan CallLimit = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
 
     private readonly GrpcChannel _channel;
 
@@ -51,7 +51,7 @@ public sealed class NodeApi : IDisposable
     /// <summary>Returns the daemon's status.</summary>
     /// <exception cref="RpcException">The daemon is unreachable or rejects the call.</exception>
     public async Task<GetStatusResponse> GetStatusAsync() =>
-        await Ring.GetStatusAsync(new GetStatusRequest(), deadline: DateTime.UtcNow + CallLimit);
+        await Ring.GetStatusAsync(new GetStatusRequest(), deadline: DateTime.UtcNow + CallTimeout);
 
     /// <summary>Returns the daemon's status, or null if the daemon is unreachable.</summary>
     public async Task<GetStatusResponse?> TryGetStatusAsync()

@@ -51,7 +51,7 @@ public sealed class PacketCapture : IAsyncDisposable
     }
 
     /// <summary>Extracts the IPv4 UDP datagrams from a pcap file. Skips fragments and truncated packets.</summary>
-    public static IReadOnlyList<CapturedDatagram> Datagrams(ReadOnlySpan<byte> file)
+    public static IReadOnlyList<CapturedDatagram> ParseDatagrams(ReadOnlySpan<byte> file)
     {
         if (BinaryPrimitives.ReadUInt32LittleEndian(file) != FileMagicMicroseconds || BinaryPrimitives.ReadInt32LittleEndian(file[20..]) != EthernetLinkType)
             throw new InvalidDataException("not an Ethernet pcap file with microsecond timestamps");

@@ -19,34 +19,34 @@ public static class RecordedHistory
         foreach (var recorder in recorders)
         {
             var self = new NodeId((ushort)recorder.Node);
-            var name = Members(recorder.Views[0]).Single(member => member.Node == self);
-            streams.Add((checker.Begin(name, joinsLate: true, recordsSends: false), recorder.Events));
+            var name = ConvertMembers(recorder.Views[0]).Single(member => member.Node == self);
+            streams.Add((checker.AddIncarnation(name, joinsLate: true, recordsSends: false), recorder.Events));
         }
 
         var merged = streams.SelectMany(stream => stream.Events.Select((item, place) => (item.Event.TNs, stream.Incarnation, place, item)))
             .OrderBy(entry => entry.TNs).ThenBy(entry => entry.Incarnation).ThenBy(entry => entry.place);
-        foreach (var (at, incarnation, _, item) in merged) Feed(checker, incarnation, at, item);
+        foreach (var (at, incarnation, _, item) in merged) AddEvent(checker, incarnation, at, item);
         checker.Finish(new HistoryEnding());
         return checker.Violations;
     }
 
-    private static void Feed(HistoryChecker checker, int incarnation, long at, RecordedEvent item)
+    private static void AddEvent(HistoryChecker checker, int incarnation, long at, RecordedEvent item)
     {
         if (item.Event.EventCase == RingEvent.EventOneofCase.View)
         {
-            checker.Installed(incarnation, at, JsonHistory.ParseViewId(item.Event.View.Id), Members(item.Event.View));
+            checker.Installed(incarnation, at, JsonHistory.ParseViewId(item.Event.View.Id), ConvertMembers(item.Event.View));
             return;
         }
 
         var message = item.Event.Message;
         var level = message.Level == V1.DeliveryLevel.Safe ? Totem.DeliveryLevel.Safe : Totem.DeliveryLevel.Agreed;
         var delivery = new Delivery(JsonHistory.ParseRingId(item.RingId), new Seq(message.Seq), (int)message.Index,
-            new NodeId((ushort)message.Sender), Boot(item.Boot), message.Counter, level, (byte)message.Service);
+            new NodeId((ushort)message.Sender), ParseIncarnationId(item.IncarnationId), message.Counter, level, (byte)message.Service);
         checker.Delivered(incarnation, at, delivery, MemoryMarshal.Read<ulong>(message.Sha256.Span), (int)message.Size);
     }
 
-    private static List<Totem.ViewMember> Members(V1.View view) =>
-        [.. view.Members.Select(member => new Totem.ViewMember(new NodeId((ushort)member.Node), Boot(member.Boot)))];
+    private static List<Totem.ViewMember> ConvertMembers(V1.View view) =>
+        [.. view.Members.Select(member => new Totem.ViewMember(new NodeId((ushort)member.Node), ParseIncarnationId(member.Boot)))];
 
-    private static ulong Boot(string text) => ulong.Parse(text, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+    private static ulong ParseIncarnationId(string text) => ulong.Parse(text, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
 }

@@ -6,11 +6,11 @@ public static class Requirements
     private static readonly string[] Tools = ["ip", "nft", "mount", "umount"];
 
     /// <summary>Returns a description of the unmet requirement, or null if all are met.</summary>
-    public static string? Missing(params ReadOnlySpan<string> moreTools)
+    public static string? Missing(params ReadOnlySpan<string> extraTools)
     {
         if (!OperatingSystem.IsLinux()) return "network namespaces exist on Linux only";
         if (Environment.UserName != "root" && !IsRoot()) return "network namespaces need root";
-        string[] wanted = [.. Tools, .. moreTools];
+        string[] wanted = [.. Tools, .. extraTools];
         var absent = wanted.Where(tool => Command.Find(tool) is null).ToArray();
         if (absent.Length > 0) return $"not installed: {string.Join(", ", absent)}";
         return MayCreateNamespaces.Value ? null : "this environment does not allow network namespaces";

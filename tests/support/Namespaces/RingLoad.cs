@@ -8,14 +8,14 @@ namespace Membership.Namespaces;
 /// <summary>A load generator that multicasts through one daemon at a steady rate until stopped, and counts the delivered and rejected messages.</summary>
 public sealed class RingLoad : IAsyncDisposable
 {
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan SendInterval = TimeSpan.FromMilliseconds(5);
 
     private readonly CancellationTokenSource _stop = new();
-    private readonly Task _work;
+    private readonly Task _sendTask;
     private readonly int _perSecond;
     private readonly byte[] _payload;
     private long _delivered;
-    private long _refused;
+    private long _rejected;
 
     /// <summary>Starts sending immediately.</summary>
     /// <param name="node">The node to send through.</param>
@@ -30,7 +30,7 @@ public sealed class RingLoad : IAsyncDisposable
     {
         _perSecond = perSecond;
         _payload = new byte[sizeBytes];
-        _work = Task.Run(() => RunAsync(api));
+        _sendTask = Task.Run(() => RunAsync(api));
     }
 
     /// <summary>The number of messages written to the gRPC stream so far.</summary>
@@ -40,16 +40,16 @@ public sealed class RingLoad : IAsyncDisposable
     public long Delivered => Interlocked.Read(ref _delivered);
 
     /// <summary>The number of receipts so far that report a failure.</summary>
-    public long Refused => Interlocked.Read(ref _refused);
+    public long Rejected => Interlocked.Read(ref _rejected);
 
     /// <summary>The error that aborted the gRPC call, or null if there was none.</summary>
-    public string? Broken { get; private set; }
+    public string? Error { get; private set; }
 
     /// <summary>Stops sending and waits for the receipts of all sent messages.</summary>
     public async Task StopAsync()
     {
         await _stop.CancelAsync();
-        await _work;
+        await _sendTask;
     }
 
     /// <inheritdoc/>
@@ -69,7 +69,7 @@ public sealed class RingLoad : IAsyncDisposable
                 while (await call.ResponseStream.MoveNext(CancellationToken.None))
                 {
                     var failed = call.ResponseStream.Current.Receipts.Count(receipt => receipt.Failure.Length > 0);
-                    Interlocked.Add(ref _refused, failed);
+                    Interlocked.Add(ref _rejected, failed);
                     Interlocked.Add(ref _delivered, call.ResponseStream.Current.Receipts.Count - failed);
                 }
             });
@@ -80,7 +80,7 @@ public sealed class RingLoad : IAsyncDisposable
                 for (var due = (long)(Stopwatch.GetElapsedTime(started).TotalSeconds * _perSecond); Sent < due; Sent++)
                     request.Payloads.Add(UnsafeByteOperations.UnsafeWrap(_payload));
                 if (request.Payloads.Count > 0) await call.RequestStream.WriteAsync(request);
-                await Task.Delay(Pace, CancellationToken.None);
+                await Task.Delay(SendInterval, CancellationToken.None);
             }
 
             await call.RequestStream.CompleteAsync();
@@ -88,7 +88,7 @@ public sealed class RingLoad : IAsyncDisposable
         }
         catch (RpcException e)
         {
-            Broken = e.Status.Detail;
+            Error = e.Status.Detail;
         }
     }
 }

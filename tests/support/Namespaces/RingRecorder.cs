@@ -6,9 +6,9 @@ namespace Membership.Namespaces;
 /// <summary>An event from a daemon's ordered stream, together with the fields that the stream omits when they have not changed.</summary>
 /// <param name="Event">The event as it was received.</param>
 /// <param name="RingId">The ring that ordered the message. Empty for a view.</param>
-/// <param name="Boot">The incarnation id of the message's sender. Empty for a view.</param>
+/// <param name="IncarnationId">The incarnation id of the message's sender. Empty for a view.</param>
 /// <param name="ViewId">For a view, its own id. For a message, the id of the view in which it was delivered.</param>
-public sealed record RecordedEvent(RingEvent Event, string RingId, string Boot, string ViewId);
+public sealed record RecordedEvent(RingEvent Event, string RingId, string IncarnationId, string ViewId);
 
 /// <summary>Records all views and messages that one daemon incarnation delivers, beginning with its current view.</summary>
 public sealed class RingRecorder : IAsyncDisposable
@@ -28,7 +28,7 @@ public sealed class RingRecorder : IAsyncDisposable
     public int Node { get; }
 
     /// <summary>The reason why the stream ended, or null while it is open.</summary>
-    public string? Ended { get; private set; }
+    public string? EndReason { get; private set; }
 
     /// <summary>All events recorded so far.</summary>
     public IReadOnlyList<RecordedEvent> Events
@@ -64,8 +64,8 @@ public sealed class RingRecorder : IAsyncDisposable
 
     private async Task ReadAsync(NodeApi api, bool viewsOnly)
     {
-        string ring = "", boot = "", view = "";
-        var boots = new Dictionary<uint, string>();
+        string ring = "", incarnation = "", view = "";
+        var incarnations = new Dictionary<uint, string>();
         try
         {
             using var call = api.Ring.Subscribe(new SubscribeRequest { HeadersOnly = true, ViewsOnly = viewsOnly }, cancellationToken: _stop.Token);
@@ -85,16 +85,16 @@ public sealed class RingRecorder : IAsyncDisposable
                                 if (item.Message.RingId.Length > 0 && item.Message.RingId != ring)
                                 {
                                     ring = item.Message.RingId;
-                                    boots.Clear();
+                                    incarnations.Clear();
                                 }
 
-                                if (item.Message.Boot.Length > 0) boots[item.Message.Sender] = item.Message.Boot;
-                                boot = boots.GetValueOrDefault(item.Message.Sender, "");
-                                _events.Add(new RecordedEvent(item, ring, boot, view));
+                                if (item.Message.Boot.Length > 0) incarnations[item.Message.Sender] = item.Message.Boot;
+                                incarnation = incarnations.GetValueOrDefault(item.Message.Sender, "");
+                                _events.Add(new RecordedEvent(item, ring, incarnation, view));
                                 MessageCount++;
                                 break;
                             case RingEvent.EventOneofCase.Cut:
-                                Ended = $"disconnected by the daemon: {item.Cut.Reason}";
+                                EndReason = $"disconnected by the daemon: {item.Cut.Reason}";
                                 return;
                             default:
                                 throw new InvalidDataException("unknown event type");
@@ -103,15 +103,15 @@ public sealed class RingRecorder : IAsyncDisposable
                 }
             }
 
-            Ended = "the daemon ended the stream";
+            EndReason = "the daemon ended the stream";
         }
         catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable or StatusCode.Cancelled)
         {
-            Ended = e.Status.Detail;
+            EndReason = e.Status.Detail;
         }
         catch (OperationCanceledException)
         {
-            Ended = "the recording was stopped";
+            EndReason = "the recording was stopped";
         }
     }
 }

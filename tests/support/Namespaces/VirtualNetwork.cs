@@ -16,28 +16,28 @@ public sealed class VirtualNetwork : IDisposable
     private const int MtuBytes = 1500;
     private const int LinksMax = 8;
 
-    private static readonly TimeSpan KillLimit = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(5);
 
     private static int _count;
 
     private readonly string _tag = $"{Prefix}{Environment.ProcessId}x{Interlocked.Increment(ref _count)}";
     private readonly List<string> _namespaces = [];
-    private readonly int _strangers;
+    private readonly int _externalHosts;
 
     /// <summary>Creates the namespaces, bridges and interfaces.</summary>
     /// <param name="nodes">Number of nodes, 1 to 200.</param>
     /// <param name="links">Number of links per node, 1 to 8.</param>
-    /// <param name="strangers">Number of extra hosts on the same bridges that are not cluster nodes. They are numbered from <see cref="StrangerFirst"/>.</param>
-    public VirtualNetwork(int nodes, int links, int strangers = 0)
+    /// <param name="externalHosts">Number of extra hosts on the same bridges that are not cluster nodes. They are numbered from <see cref="FirstExternalHost"/>.</param>
+    public VirtualNetwork(int nodes, int links, int externalHosts = 0)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(nodes, 1);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(nodes, StrangerFirst - 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(nodes, FirstExternalHost - 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(links, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(links, LinksMax);
         Nodes = nodes;
         Links = links;
-        _strangers = strangers;
-        RemoveLeftOvers();
+        _externalHosts = externalHosts;
+        RemoveStaleNamespaces();
         try
         {
             Build();
@@ -50,7 +50,7 @@ public sealed class VirtualNetwork : IDisposable
     }
 
     /// <summary>The host number of the first host that is not a cluster node.</summary>
-    public static int StrangerFirst => 201;
+    public static int FirstExternalHost => 201;
 
     /// <summary>Number of nodes.</summary>
     public int Nodes { get; }
@@ -81,26 +81,26 @@ public sealed class VirtualNetwork : IDisposable
     public void PowerOff(int host)
     {
         SetCables(host, plugged: false);
-        Kill(Namespace(host));
+        KillAllProcesses(Namespace(host));
     }
 
-    /// <summary>Creates a one-way partition: on all links, <paramref name="host"/> drops the packets that come from <paramref name="towards"/>.</summary>
-    public void Deafen(int host, int towards)
+    /// <summary>Creates a one-way partition: on all links, <paramref name="host"/> drops the packets that come from <paramref name="source"/>.</summary>
+    public void DropPacketsFrom(int host, int source)
     {
-        for (var link = 0; link < Links; link++) AddInputRule(host, $"ip saddr {Address(towards, link)} drop");
+        for (var link = 0; link < Links; link++) AddInputRule(host, $"ip saddr {Address(source, link)} drop");
     }
 
     /// <summary>Blocks all traffic between two hosts, in both directions and on all links.</summary>
-    public void Separate(int one, int other)
+    public void BlockTraffic(int one, int other)
     {
-        Deafen(one, other);
-        Deafen(other, one);
+        DropPacketsFrom(one, other);
+        DropPacketsFrom(other, one);
     }
 
     /// <summary>Partitions the network on all links, so that nodes receive nothing from other partitions. Installs one filter rule per node, all in parallel.</summary>
-    public void Split(params int[][] parts)
+    public void Partition(params int[][] partitions)
     {
-        var cuts = parts.SelectMany((part, index) => part.Select(host => (Host: host, Others: parts.Where((_, other) => other != index).SelectMany(other => other).ToArray())));
+        var cuts = partitions.SelectMany((part, index) => part.Select(host => (Host: host, Others: partitions.Where((_, other) => other != index).SelectMany(other => other).ToArray())));
         Task.WaitAll([.. cuts.Where(cut => cut.Others.Length > 0).Select(cut => Task.Run(() =>
         {
             var sources = Enumerable.Range(0, Links).SelectMany(link => cut.Others.Select(other => Address(other, link)));
@@ -109,20 +109,20 @@ public sealed class VirtualNetwork : IDisposable
     }
 
     /// <summary>Randomly drops a percentage of a host's incoming packets on all links.</summary>
-    public void Lose(int host, int percent) => AddInputRule(host, $"iifname \"l*\" numgen random mod 100 < {percent} drop");
+    public void AddPacketLoss(int host, int percent) => AddInputRule(host, $"iifname \"l*\" numgen random mod 100 < {percent} drop");
 
     /// <summary>Overwrites one payload byte, after the cleartext header, in a percentage of a host's incoming UDP packets. nftables fixes the checksum.</summary>
-    public void Corrupt(int host, int percent) =>
+    public void AddCorruption(int host, int percent) =>
         AddRule(host, "spoil", "type filter hook prerouting priority -300;", $"iifname \"l*\" meta l4proto udp numgen random mod 100 < {percent} @th,320,8 set 0xff");
 
     /// <summary>Duplicates a percentage of the UDP packets that a host sends on a link.</summary>
-    public void Duplicate(int host, int link, int percent)
+    public void AddDuplication(int host, int link, int percent)
     {
         Nft(host, $"add table netdev faults; add chain netdev faults out{link} {{ type filter hook egress device \"l{link}\" priority 0; }}; "
             + $"add rule netdev faults out{link} ip protocol udp numgen random mod 100 < {percent} dup to \"l{link}\"");
     }
 
-    /// <summary>Removes all rules that <see cref="Deafen"/>, <see cref="Lose"/>, <see cref="Corrupt"/> and <see cref="Duplicate"/> added to a host.</summary>
+    /// <summary>Removes all rules that <see cref="DropPacketsFrom"/>, <see cref="AddPacketLoss"/>, <see cref="AddCorruption"/> and <see cref="AddDuplication"/> added to a host.</summary>
     public void RemoveRules(int host)
     {
         foreach (var family in new[] { "inet", "netdev" })
@@ -142,7 +142,7 @@ public sealed class VirtualNetwork : IDisposable
     }
 
     /// <summary>Returns the packet and byte counters of a host's interface on one link.</summary>
-    public (long ReceivedPackets, long SentPackets, long ReceivedBytes, long SentBytes) Traffic(int host, int link)
+    public (long ReceivedPackets, long SentPackets, long ReceivedBytes, long SentBytes) GetTraffic(int host, int link)
     {
         var fields = Command.Run("ip", "netns", "exec", Namespace(host), "cat", "/proc/net/dev").Split('\n')
             .Single(line => line.TrimStart().StartsWith($"l{link}:", StringComparison.Ordinal))
@@ -155,12 +155,12 @@ public sealed class VirtualNetwork : IDisposable
     public Socket OpenSocket(int host, SocketType kind, ProtocolType protocol, AddressFamily family = AddressFamily.InterNetwork)
     {
         Socket? socket = null;
-        Within(host, () => socket = new Socket(family, kind, protocol));
+        RunInNamespace(host, () => socket = new Socket(family, kind, protocol));
         return socket!;   // Not null, because a failure would have thrown.
     }
 
     /// <summary>Runs an action inside a host's network namespace and waits for it to finish.</summary>
-    public void Within(int host, Action action)
+    public void RunInNamespace(int host, Action action)
     {
         Exception? failure = null;
         // The network namespace is a property of the thread, so use a dedicated thread that exits afterwards.
@@ -169,7 +169,7 @@ public sealed class VirtualNetwork : IDisposable
             try
             {
                 using var network = File.OpenHandle(Path.Combine(NamedNamespaces, Namespace(host)));
-                Native.EnterNetwork(network);
+                Native.EnterNetworkNamespace(network);
                 action();
             }
             catch (Exception e)
@@ -192,13 +192,13 @@ public sealed class VirtualNetwork : IDisposable
         var problems = new List<string>();
         foreach (var name in _namespaces)
         {
-            var processes = Processes(name);
+            var processes = ListProcesses(name);
             if (processes.Length > 0) problems.Add($"processes {string.Join(' ', processes)} are still in {name}");
             Command.Execute("ip", "netns", "delete", name);
         }
 
         _namespaces.Clear();
-        problems.AddRange(Existing().Where(name => name.StartsWith(_tag, StringComparison.Ordinal)).Select(name => $"namespace {name} is left behind"));
+        problems.AddRange(ListNamespaces().Where(name => name.StartsWith(_tag, StringComparison.Ordinal)).Select(name => $"namespace {name} is left behind"));
         if (problems.Count > 0) throw new InvalidOperationException(string.Join("; ", problems));
     }
 
@@ -213,7 +213,7 @@ public sealed class VirtualNetwork : IDisposable
             Command.Run("ip", "-n", BridgeNamespace, "link", "set", $"br{link}", "mtu", $"{MtuBytes}", "up");
         }
 
-        foreach (var host in Enumerable.Range(1, Nodes).Concat(Enumerable.Range(StrangerFirst, _strangers))) AddHost(host);
+        foreach (var host in Enumerable.Range(1, Nodes).Concat(Enumerable.Range(FirstExternalHost, _externalHosts))) AddHost(host);
     }
 
     private void AddHost(int host)
@@ -244,28 +244,28 @@ public sealed class VirtualNetwork : IDisposable
 
     private void Nft(int host, string commands) => Command.Run("ip", "netns", "exec", Namespace(host), "nft", commands);
 
-    private static string[] Processes(string name) => Command.Execute("ip", "netns", "pids", name).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+    private static string[] ListProcesses(string name) => Command.Execute("ip", "netns", "pids", name).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
     // Repeats until the namespace is empty, because a process may fork just before it is killed.
-    private static void Kill(string name)
+    private static void KillAllProcesses(string name)
     {
         var began = Stopwatch.GetTimestamp();
-        while (Processes(name) is { Length: > 0 } processes && Stopwatch.GetElapsedTime(began) < KillLimit)
+        while (ListProcesses(name) is { Length: > 0 } processes && Stopwatch.GetElapsedTime(began) < KillTimeout)
             foreach (var process in processes) Native.Signal(int.Parse(process, CultureInfo.InvariantCulture), Native.SignalKill);
     }
 
-    private static IEnumerable<string> Existing() => Directory.Exists(NamedNamespaces)
+    private static IEnumerable<string> ListNamespaces() => Directory.Exists(NamedNamespaces)
         ? Directory.EnumerateFiles(NamedNamespaces).Select(path => Path.GetFileName(path))
         : [];
 
     /// <summary>Removes the namespaces that a killed test run left behind. They are recognized by a process id that no longer exists.</summary>
-    private static void RemoveLeftOvers()
+    private static void RemoveStaleNamespaces()
     {
-        foreach (var name in Existing().Where(name => name.StartsWith(Prefix, StringComparison.Ordinal)))
+        foreach (var name in ListNamespaces().Where(name => name.StartsWith(Prefix, StringComparison.Ordinal)))
         {
             var digits = name[Prefix.Length..].TakeWhile(char.IsAsciiDigit).ToArray();
             if (!int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var pid) || Directory.Exists($"/proc/{pid}")) continue;
-            Kill(name);
+            KillAllProcesses(name);
             Command.Execute("ip", "netns", "delete", name);
         }
     }

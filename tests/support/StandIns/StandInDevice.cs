@@ -23,7 +23,7 @@ internal sealed class StandInDevice : IDisposable
     public IReadOnlyList<string> Calls => File.Exists(Path.Combine(Folder, "log")) ? File.ReadAllLines(Path.Combine(Folder, "log")) : [];
 
     /// <summary>Writes a control file, which changes the device's behaviour from now on.</summary>
-    public void Set(string name, string words = "") => File.WriteAllText(Path.Combine(Folder, name), words);
+    public void Set(string name, string content = "") => File.WriteAllText(Path.Combine(Folder, name), content);
 
     /// <summary>Deletes a control file, which ends that behaviour.</summary>
     public void Clear(string name) => File.Delete(Path.Combine(Folder, name));

@@ -3,7 +3,7 @@ namespace Membership.Virtual;
 /// <summary>A datagram in flight. All recipients share one reference-counted copy, which returns to its pool when the last of them releases it.</summary>
 public sealed class Datagram
 {
-    private int _users;
+    private int _referenceCount;
     private DatagramPool? _pool;
 
     internal Datagram(int capacity) => Buffer = new byte[capacity];
@@ -19,19 +19,19 @@ public sealed class Datagram
 
     public ReadOnlySpan<byte> Bytes => Buffer.AsSpan(0, Length);
 
-    internal void Begin(DatagramPool pool, int from, byte link, int length)
+    internal void Initialize(DatagramPool pool, int from, byte link, int length)
     {
-        (_pool, From, Link, Length, _users) = (pool, from, link, length, 1);
+        (_pool, From, Link, Length, _referenceCount) = (pool, from, link, length, 1);
     }
 
-    internal void Share() => _users++;
+    internal void AddReference() => _referenceCount++;
 
     internal void Release()
     {
-        if (--_users == 0) _pool!.Return(this);
+        if (--_referenceCount == 0) _pool!.Return(this);
     }
 
-    internal void Shorten(int length) => Length = length;
+    internal void Truncate(int length) => Length = length;
 }
 
 /// <summary>A pool of reusable datagrams in two buffer sizes.</summary>
@@ -47,7 +47,7 @@ public sealed class DatagramPool
     {
         var pool = bytes.Length <= SmallBytes ? _small : _large;
         if (!pool.TryPop(out var datagram) || datagram.Buffer.Length < bytes.Length) datagram = new Datagram(bytes.Length <= SmallBytes ? SmallBytes : Math.Max(LargeBytes, bytes.Length));
-        datagram.Begin(this, from, link, bytes.Length);
+        datagram.Initialize(this, from, link, bytes.Length);
         bytes.CopyTo(datagram.Buffer);
         return datagram;
     }

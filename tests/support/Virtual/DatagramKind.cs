@@ -25,7 +25,7 @@ public enum DatagramKind
 }
 
 /// <summary>Inspects datagrams sealed by <see cref="KeyedHashCipherSuite"/>, which leaves the content unencrypted.</summary>
-public static class Peek
+public static class DatagramInspector
 {
     private const int HeaderBytes = 24;
     private const int TargetBytes = 11;
@@ -38,7 +38,7 @@ public static class Peek
     private const byte NamedSuspicion = 15;
 
     /// <summary>Returns the content type of a datagram.</summary>
-    public static DatagramKind Of(ReadOnlySpan<byte> datagram)
+    public static DatagramKind GetKind(ReadOnlySpan<byte> datagram)
     {
         if (datagram.Length < HeaderBytes + TargetBytes + 2) return DatagramKind.Unknown;
         if (datagram[1] == Handshake) return DatagramKind.Handshake;

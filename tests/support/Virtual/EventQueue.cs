@@ -1,7 +1,7 @@
 namespace Membership.Virtual;
 
 /// <summary>The type of a scheduled simulation event.</summary>
-public enum DueKind : byte
+public enum ScheduledEventKind : byte
 {
     /// <summary>A datagram arrives at a node.</summary>
     Datagram,
@@ -24,37 +24,37 @@ public enum DueKind : byte
     /// <summary>A step of the fault plan ends.</summary>
     StepEnd,
 
-    /// <summary>A callback scheduled with <see cref="World.At"/> runs.</summary>
+    /// <summary>A callback scheduled with <see cref="World.ScheduleAt"/> runs.</summary>
     Call,
 }
 
 /// <summary>A simulation event scheduled for a virtual time. The meaning of <c>Node</c>, <c>Argument</c> and <c>Generation</c> depends on the event's kind.</summary>
-public readonly record struct Due(long At, ulong Tie, DueKind Kind, int Node, int Generation, long Argument, Datagram? Datagram);
+public readonly record struct ScheduledEvent(long At, ulong TieBreaker, ScheduledEventKind Kind, int Node, int Generation, long Argument, Datagram? Datagram);
 
 /// <summary>Holds the pending simulation events. The simulator takes them in time order; schedule exploration chooses among them.</summary>
-public interface IAgenda
+public interface IEventScheduler
 {
     int Count { get; }
 
     /// <summary>The time of the earliest pending event. Valid only if <see cref="Count"/> is not 0.</summary>
     long NextAt { get; }
 
-    void Push(in Due due);
+    void Push(in ScheduledEvent due);
 
     /// <summary>Removes and returns the first event, ordered by time and then by tie-breaker. Valid only if <see cref="Count"/> is not 0.</summary>
-    Due Pop();
+    ScheduledEvent Pop();
 }
 
 /// <summary>A priority queue of events, ordered by time and then by tie-breaker. It is a binary heap of structs, so scheduling an event allocates nothing.</summary>
-public sealed class EventQueue : IAgenda
+public sealed class EventQueue : IEventScheduler
 {
-    private Due[] _heap = new Due[1024];
+    private ScheduledEvent[] _heap = new ScheduledEvent[1024];
 
     public int Count { get; private set; }
 
     public long NextAt => _heap[0].At;
 
-    public void Push(in Due due)
+    public void Push(in ScheduledEvent due)
     {
         if (Count == _heap.Length) Array.Resize(ref _heap, Count * 2);
         var child = Count++;
@@ -68,7 +68,7 @@ public sealed class EventQueue : IAgenda
         _heap[child] = due;
     }
 
-    public Due Pop()
+    public ScheduledEvent Pop()
     {
         var first = _heap[0];
         var last = _heap[--Count];
@@ -87,5 +87,5 @@ public sealed class EventQueue : IAgenda
         return first;
     }
 
-    private static bool IsBefore(in Due left, in Due right) => left.At != right.At ? left.At < right.At : left.Tie < right.Tie;
+    private static bool IsBefore(in ScheduledEvent left, in ScheduledEvent right) => left.At != right.At ? left.At < right.At : left.TieBreaker < right.TieBreaker;
 }

@@ -7,16 +7,16 @@ namespace Membership.Virtual;
 /// <summary>Holds a simulated host's configuration file, and applies the cluster's active configuration to the ring as the daemon does.</summary>
 public sealed partial class Host
 {
-    private const long FollowsAfter = 2_000_000;
+    private const long ReconfigureDelay = 2_000_000;
 
     private TimeSpan _linkDown;
-    private bool _isToFollow;
+    private bool _isReconfigureScheduled;
 
     /// <summary>The configuration file that the daemon reads at its next start.</summary>
     public QuorumOptions File { get; private set; }
 
     /// <summary>The newest cluster protocol version that the installed software supports. It takes effect at the next daemon start.</summary>
-    public uint KnowsRules { get; set; } = ProtocolVersions.Newest;
+    public uint SupportedProtocolVersion { get; set; } = ProtocolVersions.Newest;
 
     /// <summary>The nodes that the running daemon knows. The daemon's node sets are indexed by this table.</summary>
     internal NodeTable Table
@@ -30,60 +30,60 @@ public sealed partial class Host
     }
 
     /// <summary>Replaces the configuration file, as an administrator would. A host that the new file does not list keeps its old file for its next start.</summary>
-    public void CopyFile(QuorumOptions file)
+    public void ReplaceConfigurationFile(QuorumOptions file)
     {
         if (file.Voters.Any(voter => voter.Node == Id)) File = file;
     }
 
     /// <summary>Replaces the configuration file and makes the daemon reload it.</summary>
-    public void ReadFile(QuorumOptions file)
+    public void ReloadConfiguration(QuorumOptions file)
     {
-        CopyFile(file);
-        if (Awake() is not { } node) return;
+        ReplaceConfigurationFile(file);
+        if (GetAwakeNode() is not { } node) return;
         _world.Trace(this, $"reloads a configuration with voters {string.Join(' ', file.Voters)}, lease {file.Lease.TotalMilliseconds} ms");
-        node.OnFileRead(Local, new VoterSet(file, ""), "", null, this);
+        node.OnFileRead(LocalTime, new VoterSet(file, ""), "", null, this);
         AfterInput();
     }
 
     void INodeObserver.ConfigurationChanged(ClusterConfigurationState state)
     {
         if (_world.TraceSink is not null) _world.Trace(this, $"configuration: {string.Join(' ', state.Active.Options.Voters)}, nodes {string.Join(',', state.Nodes)} {state.WaitReason}");
-        FollowSoon();
+        ScheduleReconfigure();
     }
 
-    private NodeSet InWorld(NodeSet set) => ReferenceEquals(Table, _world.Nodes) ? set : _world.Nodes.Translate(set, Table);
+    private NodeSet ToWorldNodeSet(NodeSet set) => ReferenceEquals(Table, _world.Nodes) ? set : _world.Nodes.Translate(set, Table);
 
-    private void FollowSoon()
+    private void ScheduleReconfigure()
     {
-        if (_isToFollow || Node is not { } node || IsFollowing(node)) return;
-        _isToFollow = true;
+        if (_isReconfigureScheduled || Node is not { } node || IsActiveConfigurationApplied(node)) return;
+        _isReconfigureScheduled = true;
         var generation = Generation;
-        _world.At(_world.Now + FollowsAfter, () => Follow(generation));
+        _world.ScheduleAt(_world.Now + ReconfigureDelay, () => ApplyActiveConfiguration(generation));
     }
 
-    private bool IsFollowing(MembershipNode node) =>
+    private bool IsActiveConfigurationApplied(MembershipNode node) =>
         node.Configuration.Active.Options.LinkDown == _linkDown && node.RequiredNodes.SequenceEqual(Table.Nodes(Table.All));
 
-    private void Follow(int generation)
+    private void ApplyActiveConfiguration(int generation)
     {
         if (generation != Generation) return;
-        _isToFollow = false;
+        _isReconfigureScheduled = false;
         if (Node is null) return;
         if (_world.Now < BusyUntil)
         {
-            FollowSoon();
+            ScheduleReconfigure();
             return;
         }
 
-        if (IsFollowing(Node)) return;
-        var (rules, wanted) = (Node.Configuration.Active.Options, Node.RequiredNodes);
-        NoteAwake();
-        var table = new NodeTable(wanted);
-        var (links, totem) = (_world.LinkOptions(Id, table, rules.LinkDown, Keys), _world.TotemOptions(Id, table, rules));
-        _world.Trace(this, $"reconfigures the ring with nodes {string.Join(',', wanted)}, link_down {rules.LinkDown.TotalMilliseconds} ms");
+        if (IsActiveConfigurationApplied(Node)) return;
+        var (options, requiredNodes) = (Node.Configuration.Active.Options, Node.RequiredNodes);
+        DetectOversleep();
+        var table = new NodeTable(requiredNodes);
+        var (links, totem) = (_world.LinkOptions(Id, table, options.LinkDown, Keys), _world.TotemOptions(Id, table, options));
+        _world.Trace(this, $"reconfigures the ring with nodes {string.Join(',', requiredNodes)}, link_down {options.LinkDown.TotalMilliseconds} ms");
         Table = table;
-        _linkDown = rules.LinkDown;
-        Node.Reconfigure(Local, links, totem, this);
+        _linkDown = options.LinkDown;
+        Node.Reconfigure(LocalTime, links, totem, this);
         AfterInput();
     }
 }

@@ -9,14 +9,14 @@ public sealed partial class Host
     internal DecisionLog? Decisions { get; private set; }
 
     /// <summary>Starts a new decision log. Only the first node of each run records one.</summary>
-    internal DecisionLog? BeginDecisions() => Decisions = Position == 0 ? new DecisionLog() : null;
+    internal DecisionLog? StartDecisionLog() => Decisions = Position == 0 ? new DecisionLog() : null;
 
     /// <summary>Checks I59: replaying the decision log, with real or anonymized names, gives the same decisions.</summary>
-    internal void CheckDecisions()
+    internal void CheckDecisionReplay()
     {
         if (Decisions is not { } log) return;
         Decisions = null;
         var steps = log.Steps;
-        if ((DecisionReplay.Run(Id, steps) ?? DecisionReplay.Run(Id, DecisionNames.Hide(steps))) is { } other) throw new PromiseBrokenException("I59", $"node {Id} decided for {other.Name}: {other.Was}; a replay with the same code and inputs decides: {other.Is} ({other.Reason}), in step {other.Step} after {other.After}");
+        if ((DecisionReplay.Run(Id, steps) ?? DecisionReplay.Run(Id, DecisionNames.Hide(steps))) is { } difference) throw new InvariantViolationException("I59", $"node {Id} decided for {difference.Name}: {difference.Was}; a replay with the same code and inputs decides: {difference.Is} ({difference.Reason}), in step {difference.Step} after {difference.After}");
     }
 }

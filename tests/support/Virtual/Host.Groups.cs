@@ -8,84 +8,84 @@ namespace Membership.Virtual;
 public sealed partial class Host
 {
     /// <summary>The number of concurrent client sessions on each host.</summary>
-    public const int Sessions = 3;
+    public const int SessionCount = 3;
 
     private readonly Dictionary<(int Place, string Group), uint> _slots = [];
-    private readonly uint[] _sessions = new uint[Sessions];
+    private readonly uint[] _sessions = new uint[SessionCount];
     private uint _lastSession;
     private long _synchronisations;
-    private long _synchronisationsCut;
+    private long _abortedSynchronisations;
 
     /// <summary>The number of completed join-list exchanges, over all daemon runs of this host.</summary>
     public long Synchronisations => _synchronisations + (Node?.Groups.Counters.Synchronisations ?? 0);
 
     /// <summary>The number of join-list exchanges that a view change aborted, over all daemon runs of this host.</summary>
-    public long SynchronisationsCut => _synchronisationsCut + (Node?.Groups.Counters.SynchronisationsAborted ?? 0);
+    public long AbortedSynchronisations => _abortedSynchronisations + (Node?.Groups.Counters.SynchronisationsAborted ?? 0);
 
     /// <summary>Makes a client session request to join a group.</summary>
-    public void JoinGroup(int place, string group)
+    public void JoinGroup(int sessionIndex, string group)
     {
-        if (Awake() is not { } node) return;
-        var session = _sessions[place];
+        if (GetAwakeNode() is not { } node) return;
+        var session = _sessions[sessionIndex];
         var pid = 1000 + session;
         _world.History.GroupJoining(Incarnation, session, pid, group);
-        var joined = node.JoinGroup(Local, session, pid, group, this);
+        var joined = node.JoinGroup(LocalTime, session, pid, group, this);
         var isAccepted = joined.Status == GroupStatus.Accepted;
         _world.History.GroupJoined(Incarnation, session, pid, group, isAccepted ? joined.Slot : null);
-        if (isAccepted) _slots[(place, group)] = joined.Slot;
+        if (isAccepted) _slots[(sessionIndex, group)] = joined.Slot;
         AfterInput();
     }
 
     /// <summary>Makes a client session request to leave a group.</summary>
-    public void LeaveGroup(int place, string group)
+    public void LeaveGroup(int sessionIndex, string group)
     {
-        if (Awake() is not { } node || !_slots.Remove((place, group), out var slot)) return;
+        if (GetAwakeNode() is not { } node || !_slots.Remove((sessionIndex, group), out var slot)) return;
         _world.History.GroupLeft(Incarnation, slot);
-        node.LeaveGroup(Local, slot, this);
+        node.LeaveGroup(LocalTime, slot, this);
         AfterInput();
     }
 
     /// <summary>Kills a session's client process and replaces it with a new session.</summary>
-    public void EndSession(int place)
+    public void EndSession(int sessionIndex)
     {
-        if (Awake() is not { } node) return;
-        foreach (var key in _slots.Keys.Where(key => key.Place == place).ToList()) _slots.Remove(key);
-        var ended = _sessions[place];
-        _sessions[place] = ++_lastSession;
+        if (GetAwakeNode() is not { } node) return;
+        foreach (var key in _slots.Keys.Where(key => key.Place == sessionIndex).ToList()) _slots.Remove(key);
+        var ended = _sessions[sessionIndex];
+        _sessions[sessionIndex] = ++_lastSession;
         _world.History.SessionEnded(Incarnation, ended);
-        node.EndSession(Local, ended, this);
+        node.EndSession(LocalTime, ended, this);
         AfterInput();
     }
 
     /// <summary>Makes a client session send a message to each group that it has joined.</summary>
-    public void SendToGroups(int place, ReadOnlySpan<byte> payload, DeliveryLevel level)
+    public void SendToGroups(int sessionIndex, ReadOnlySpan<byte> payload, DeliveryLevel level)
     {
-        if (Awake() is not { } node) return;
-        var hash = KeyedHashCipherSuite.Fold(0, payload);
+        if (GetAwakeNode() is not { } node) return;
+        var hash = KeyedHashCipherSuite.ComputeHash(0, payload);
         foreach (var (key, slot) in _slots)
         {
-            if (key.Place != place) continue;
-            var sent = node.SendToGroup(Local, slot, payload, level, this);
+            if (key.Place != sessionIndex) continue;
+            var sent = node.SendToGroup(LocalTime, slot, payload, level, this);
             if (sent.Status == GroupStatus.Accepted) _world.History.GroupSent(Incarnation, sent.Counter, slot, hash, payload.Length, level);
         }
-        node.OnSubmitted(Local, this);
+        node.OnSubmitted(LocalTime, this);
         AfterInput();
     }
 
     /// <summary>Discards the client sessions of the previous daemon run.</summary>
-    private void ForgetSessions()
+    private void ResetSessions()
     {
         _slots.Clear();
-        for (var place = 0; place < _sessions.Length; place++) _sessions[place] = (uint)place + 1;
-        _lastSession = Sessions;
+        for (var sessionIndex = 0; sessionIndex < _sessions.Length; sessionIndex++) _sessions[sessionIndex] = (uint)sessionIndex + 1;
+        _lastSession = SessionCount;
     }
 
     /// <summary>Checks and saves the group counters when the daemon ends. A membership that its own node did not confirm indicates a bug.</summary>
-    private void EndGroups()
+    private void SaveGroupCounters()
     {
         if (Node is null) return;
         CheckGroupCounters();
-        (_synchronisations, _synchronisationsCut) = (Synchronisations, SynchronisationsCut);
+        (_synchronisations, _abortedSynchronisations) = (Synchronisations, AbortedSynchronisations);
     }
 
     /// <summary>Checks that no group membership was unconfirmed and no group message was dropped. Correct nodes send nothing that must be dropped, except leftovers from a short-lived view.</summary>
@@ -93,32 +93,32 @@ public sealed partial class Host
     {
         if (Node is not { } node) return;
         var counters = node.Groups.Counters;
-        if (counters.UnconfirmedMemberships > 0) throw new PromiseBrokenException("D18", $"node {Id} had {counters.UnconfirmedMemberships} group memberships that the member's own node did not confirm");
+        if (counters.UnconfirmedMemberships > 0) throw new InvariantViolationException("D18", $"node {Id} had {counters.UnconfirmedMemberships} group memberships that the member's own node did not confirm");
         foreach (var error in Enum.GetValues<GroupError>())
         {
             if (error is GroupError.StaleJoinList or GroupError.NotSynchronised || counters.Dropped(error) == 0) continue;
-            throw new PromiseBrokenException("D18", $"node {Id} dropped {counters.Dropped(error)} group messages: {error}");
+            throw new InvariantViolationException("D18", $"node {Id} dropped {counters.Dropped(error)} group messages: {error}");
         }
     }
 
-    private MembershipNode? Awake()
+    private MembershipNode? GetAwakeNode()
     {
         if (Node is null || _isLeaving || _world.Now < BusyUntil) return null;
-        NoteAwake();
+        DetectOversleep();
         return Node;
     }
 
     void INodeObserver.GroupChanged(GroupChange change)
     {
-        CheckSlept(isRegularView: false);
-        if (_world.Distortion?.TellsGroupChange?.Invoke(this, change) != false) _world.History.GroupChanged(Incarnation, _world.Now, change);
+        CheckDeliveryAfterOversleep(isRegularView: false);
+        if (_world.HistoryDistortion?.RecordsGroupChange?.Invoke(this, change) != false) _world.History.GroupChanged(Incarnation, _world.Now, change);
         if (_world.TraceSink is not null) _world.Trace(this, Describe.Format(change));
     }
 
     void INodeObserver.GroupMessage(in GroupDelivery message, ReadOnlySpan<byte> payload)
     {
-        CheckSlept(isRegularView: false);
-        _world.History.GroupMessage(Incarnation, _world.Now, message, KeyedHashCipherSuite.Fold(0, payload), payload.Length);
+        CheckDeliveryAfterOversleep(isRegularView: false);
+        _world.History.GroupMessage(Incarnation, _world.Now, message, KeyedHashCipherSuite.ComputeHash(0, payload), payload.Length);
         if (_world.TraceSink is not null) _world.Trace(this, Describe.Format(message, payload.Length));
     }
 

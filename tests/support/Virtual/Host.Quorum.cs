@@ -8,7 +8,7 @@ namespace Membership.Virtual;
 /// <summary>Simulates a host's quorum inputs: persistence of the quorum record and the replicated tables, witness responses and operator requests.</summary>
 public sealed partial class Host
 {
-    private const long WriteRetry = 1_000_000_000;
+    private const long WriteRetryDelay = 1_000_000_000;
 
     private readonly Dictionary<ulong, string?> _changes = [];
     private QuorumRecord? _quorumOnDisk;
@@ -16,8 +16,8 @@ public sealed partial class Host
     private long _quorumWrite;   // sequence number of the write that is on disk
     private long _tablesWrite;
     private ulong _lastChange;
-    private QuorumLease? _leaseTold;
-    private Instant _untilTold;
+    private QuorumLease? _recordedLease;
+    private Instant _recordedQuorateUntil;
     private long _exclusiveFrom;
 
     /// <summary>The quorum record that the next daemon start reads, or null on a new disk.</summary>
@@ -27,10 +27,10 @@ public sealed partial class Host
     public TableRecord? TablesOnDisk { get; private set; }
 
     /// <summary>True if the cluster counts this node as a voter but its disk has no quorum record, because the state directory was lost or the first record is not written yet. Such a node can only rely on its configuration file.</summary>
-    public bool HasForgotten { get; private set; }
+    public bool HasNoQuorumRecord { get; private set; }
 
     /// <summary>The last time at which this node's quorum state used protocol version 0. It stays set after the daemon ends, because clients keep using what that version granted.</summary>
-    internal long ByFirstRulesUntil { get; private set; } = long.MinValue;
+    internal long UsedVersion0Until { get; private set; } = long.MinValue;
 
     /// <summary>The last time at which this node reported that it has no quorum.</summary>
     internal long LastWithoutQuorum { get; private set; }
@@ -38,28 +38,28 @@ public sealed partial class Host
     /// <summary>Sends an operator's quorum change request to this node.</summary>
     public void ChangeQuorum(QuorumChange change)
     {
-        if (Awake() is not { } node) return;
+        if (GetAwakeNode() is not { } node) return;
         _world.Trace(this, $"receives request {change}");
         var tag = ++_lastChange;
         _changes.Add(tag, "");
-        node.ChangeQuorum(Local, change, tag, this);
+        node.ChangeQuorum(LocalTime, change, tag, this);
         AfterInput();
     }
 
     /// <summary>Passes the current witness response to the node. Null means that there is no response or that the witness lease has expired.</summary>
-    public void TellWitness(WitnessResponse? answer)
+    public void DeliverWitnessResponse(WitnessResponse? response)
     {
-        if (Awake() is not { } node) return;
-        _world.Trace(this, answer is null ? "has no witness response" : $"receives witness response: {(answer.IsGranted ? "granted" : "refused")} for {answer.Ring}: {answer.Reason}");
-        node.OnWitness(Local, answer, this);
+        if (GetAwakeNode() is not { } node) return;
+        _world.Trace(this, response is null ? "has no witness response" : $"receives witness response: {(response.IsGranted ? "granted" : "refused")} for {response.Ring}: {response.Reason}");
+        node.OnWitness(LocalTime, response, this);
         AfterInput();
     }
 
     /// <summary>Notifies the node that the witness has persisted the voting configuration with this number.</summary>
-    public void TellWitnessTerms(ulong number)
+    public void DeliverWitnessVotingNumber(ulong number)
     {
-        if (Awake() is not { } node) return;
-        node.OnWitnessTerms(Local, number, this);
+        if (GetAwakeNode() is not { } node) return;
+        node.OnWitnessTerms(LocalTime, number, this);
         AfterInput();
     }
 
@@ -74,103 +74,103 @@ public sealed partial class Host
         if (Node is not { } node) return;
         var state = node.Quorum;
         if (state.IsSynchronizing || state.View?.Id != View?.Id || !state.IsQuorate)
-            throw new PromiseBrokenException("I32", $"at rest, node {Id} is {(state.IsSynchronizing ? "still synchronizing" : "not quorate")} in view {state.View?.Id} of {View?.Id}: {state.Reason}");
+            throw new InvariantViolationException("I32", $"at rest, node {Id} is {(state.IsSynchronizing ? "still synchronizing" : "not quorate")} in view {state.View?.Id} of {View?.Id}: {state.Reason}");
         if (File is { TrackExpectedVotes: true } && state.Expected > QuorumRule.DecideWithAllPresent(File).Expected && node.Configuration.WaitReason.Contains("would not have quorum", StringComparison.Ordinal))
-            throw new NothingPromisedException("operators left expected votes higher than the configuration file provides, and expected votes are tracked: the node waits for an operator to lower them");
+            throw new OutsideGuaranteesException("operators left expected votes higher than the configuration file provides, and expected votes are tracked: the node waits for an operator to lower them");
         if (node.Configuration is not { WaitReason: "", Upcoming.Count: 0 } configuration || configuration.Active != new VoterSet(File, ""))
-            throw new PromiseBrokenException("I32", $"at rest, node {Id} has not activated the configuration file that all nodes have: {node.Configuration.WaitReason}");
+            throw new InvariantViolationException("I32", $"at rest, node {Id} has not activated the configuration file that all nodes have: {node.Configuration.WaitReason}");
         var waiting = _changes.Count(change => change.Value is { Length: 0 });
-        if (waiting > 0) throw new PromiseBrokenException("I32", $"at rest, {waiting} quorum change requests to node {Id} have no response");
+        if (waiting > 0) throw new InvariantViolationException("I32", $"at rest, {waiting} quorum change requests to node {Id} have no response");
     }
 
     /// <summary>Records in the history, in global time, the interval in which the node currently claims the exclusive right to act.</summary>
-    private void TellLease(MembershipNode node)
+    private void RecordLease(MembershipNode node)
     {
-        if (node.Quorum.Lease is not { } lease || (ReferenceEquals(lease, _leaseTold) && lease.QuorateUntil == _untilTold)) return;
-        if (!ReferenceEquals(lease, _leaseTold)) _exclusiveFrom = Global(lease.ExclusiveFrom);
-        (_leaseTold, _untilTold) = (lease, lease.QuorateUntil);
+        if (node.Quorum.Lease is not { } lease || (ReferenceEquals(lease, _recordedLease) && lease.QuorateUntil == _recordedQuorateUntil)) return;
+        if (!ReferenceEquals(lease, _recordedLease)) _exclusiveFrom = ToGlobalTime(lease.ExclusiveFrom);
+        (_recordedLease, _recordedQuorateUntil) = (lease, lease.QuorateUntil);
         if (lease.QuorateUntil == default) return; // the lease has no expiry yet
-        _world.History.MayActAlone(Incarnation, _world.Now, lease.View, _exclusiveFrom, Global(lease.QuorateUntil));
+        _world.History.RecordExclusiveInterval(Incarnation, _world.Now, lease.View, _exclusiveFrom, ToGlobalTime(lease.QuorateUntil));
     }
 
-    private void ForgetRecords(bool hasDisk)
+    private void ResetRecords(bool hasDisk)
     {
         _changes.Clear();
         Era = 0;
-        HasForgotten |= !hasDisk;
+        HasNoQuorumRecord |= !hasDisk;
         if (!hasDisk) (_quorumOnDisk, TablesOnDisk) = (null, null);
     }
 
     /// <summary>Writes a record to the disk, retrying while the disk fails, and then notifies the node.</summary>
     /// <param name="generation">The daemon run that issued the write.</param>
     /// <param name="store">Stores the record. Returns false if a newer record of the same type was stored while this write was failing.</param>
-    /// <param name="tell">Notifies the node that the record is durable.</param>
-    private void Write(int generation, Func<bool> store, Action<MembershipNode> tell)
+    /// <param name="notify">Notifies the node that the record is durable.</param>
+    private void WriteRecord(int generation, Func<bool> store, Action<MembershipNode> notify)
     {
         if (generation != Generation || Node is null) return; // a pending write is lost when the daemon ends
         if (DiskFails)
         {
-            _world.At(_world.Now + WriteRetry, () => Write(generation, store, tell));
+            _world.ScheduleAt(_world.Now + WriteRetryDelay, () => WriteRecord(generation, store, notify));
             return;
         }
 
-        if (store()) TellWritten(generation, tell);
+        if (store()) NotifyWritten(generation, notify);
     }
 
-    private static bool IsNewer(long write, ref long written)
+    private static bool TryAdvanceWriteNumber(long write, ref long written)
     {
         if (write < written) return false;
         written = write;
         return true;
     }
 
-    private void TellWritten(int generation, Action<MembershipNode> tell)
+    private void NotifyWritten(int generation, Action<MembershipNode> notify)
     {
         if (generation != Generation || Node is not { } node) return;
         if (_world.Now < BusyUntil)
         {
-            _world.At(BusyUntil, () => TellWritten(generation, tell));
+            _world.ScheduleAt(BusyUntil, () => NotifyWritten(generation, notify));
             return;
         }
 
-        NoteAwake();
-        tell(node);
+        DetectOversleep();
+        notify(node);
         AfterInput();
     }
 
     void INodeObserver.QuorumChanged(QuorumState state)
     {
         if (!state.IsQuorate) LastWithoutQuorum = _world.Now;
-        if (state is { IsQuorate: true, Votes: 0, ProtocolVersion: 0 }) throw new NothingPromisedException("protocol version 0, which stays active until all nodes have met, can grant quorum with zero votes");
-        if (state.ProtocolVersion == 0) ByFirstRulesUntil = long.MaxValue;
-        else if (ByFirstRulesUntil == long.MaxValue) ByFirstRulesUntil = _world.Now;
-        _world.History.QuorumChanged(Incarnation, _world.Now, _world.Distortion?.Quorum?.Invoke(this, state) ?? state);
+        if (state is { IsQuorate: true, Votes: 0, ProtocolVersion: 0 }) throw new OutsideGuaranteesException("protocol version 0, which stays active until all nodes have met, can grant quorum with zero votes");
+        if (state.ProtocolVersion == 0) UsedVersion0Until = long.MaxValue;
+        else if (UsedVersion0Until == long.MaxValue) UsedVersion0Until = _world.Now;
+        _world.History.QuorumChanged(Incarnation, _world.Now, _world.HistoryDistortion?.Quorum?.Invoke(this, state) ?? state);
         if (_world.TraceSink is not null) _world.Trace(this, Describe.Format(state));
     }
 
     void INodeEffects.PersistQuorum(QuorumRecord record)
     {
-        HasForgotten |= _quorumOnDisk is null;
+        HasNoQuorumRecord |= _quorumOnDisk is null;
         var (generation, write) = (Generation, ++_writes);
-        _world.At(_world.Now + DiskLatency, () => Write(generation, () => Store(write, record), node => node.OnQuorumPersisted(Local, record, this)));
+        _world.ScheduleAt(_world.Now + DiskLatency, () => WriteRecord(generation, () => Store(write, record), node => node.OnQuorumPersisted(LocalTime, record, this)));
     }
 
     void INodeEffects.PersistTables(TableRecord record)
     {
         var (generation, write) = (Generation, ++_writes);
-        _world.At(_world.Now + DiskLatency, () => Write(generation, () => Store(write, record), node => node.OnTablesPersisted(Local, record, this)));
+        _world.ScheduleAt(_world.Now + DiskLatency, () => WriteRecord(generation, () => Store(write, record), node => node.OnTablesPersisted(LocalTime, record, this)));
     }
 
     private bool Store(long write, QuorumRecord record)
     {
-        if (!IsNewer(write, ref _quorumWrite)) return false;
-        (_quorumOnDisk, HasForgotten) = (QuorumRecord.Decode(record.Encode()), false);
+        if (!TryAdvanceWriteNumber(write, ref _quorumWrite)) return false;
+        (_quorumOnDisk, HasNoQuorumRecord) = (QuorumRecord.Decode(record.Encode()), false);
         return true;
     }
 
     private bool Store(long write, TableRecord record)
     {
-        if (!IsNewer(write, ref _tablesWrite)) return false;
+        if (!TryAdvanceWriteNumber(write, ref _tablesWrite)) return false;
         TablesOnDisk = TableRecord.Decode(record.Encode());
         return true;
     }
@@ -178,7 +178,7 @@ public sealed partial class Host
     void INodeObserver.QuorumChangeDone(ulong tag, NodeText? error)
     {
         _world.Trace(this, $"quorum change {tag}: {error ?? "done"}");
-        if (!_changes.TryGetValue(tag, out var known) || known is not { Length: 0 }) throw new PromiseBrokenException("I32", $"node {Id} responded twice to quorum change {tag}");
+        if (!_changes.TryGetValue(tag, out var known) || known is not { Length: 0 }) throw new InvariantViolationException("I32", $"node {Id} responded twice to quorum change {tag}");
         _changes[tag] = error?.ToString();
     }
 }

@@ -13,8 +13,8 @@ public sealed partial class Host : INodeEffects, INodeObserver
     /// <summary>The maximum number of datagrams passed to the node in one batch, as in the daemon.</summary>
     public const int BatchMax = 64;
 
-    private const int ViewsAtOnceMax = 50;
-    private const int TicksAtOnceMax = 1000;
+    private const int MaxViewsPerInstant = 50;
+    private const int MaxTicksPerInstant = 1000;
 
     private readonly World _world;
     private readonly Queue<Datagram> _socket = new();
@@ -25,17 +25,17 @@ public sealed partial class Host : INodeEffects, INodeObserver
     private bool _isWakeDue;
     private bool _isWithoutPower;
     private bool _isLeaving;
-    private Instant? _sleepsSince;
-    private View? _sleptThrough;
+    private Instant? _pausedSince;
+    private View? _oversleptView;
     private long? _deliveredAfterSleep;
 
     internal Host(World world, int position, NodeId id, SeededRandom random)
     {
-        (_world, Position, Id, _random, Table, File) = (world, position, id, random, world.Nodes, world.FileOf(id));
+        (_world, Position, Id, _random, Table, File) = (world, position, id, random, world.Nodes, world.GetInitialConfiguration(id));
         Keeper = new VirtualKeeper(world, this, random.Fork(400));
         if (world.Power is not { } power) return;
         if (power.Supplies[position] > 0) Outlets = new Outlets(world, this, power, power.Supplies[position], random.Fork(401));
-        if (power.Watchdogs[position] > 0) Watchdog = new Watchdog(world, this, power.Watchdogs[position]);
+        if (power.WatchdogTimeouts[position] > 0) Watchdog = new Watchdog(world, this, power.WatchdogTimeouts[position]);
     }
 
     /// <summary>This host's index in the node table.</summary>
@@ -46,12 +46,12 @@ public sealed partial class Host : INodeEffects, INodeObserver
     public VirtualDisk Disk { get; } = new();
 
     /// <summary>The contents of this host's cluster key file.</summary>
-    public IReadOnlyList<ClusterKey> Keys { get; private set; } = World.FirstKeys;
+    public IReadOnlyList<ClusterKey> Keys { get; private set; } = World.InitialKeys;
 
     /// <summary>The running node, or null while the daemon is not running.</summary>
     public MembershipNode? Node { get; private set; }
 
-    public IncarnationId Boot { get; private set; }
+    public IncarnationId IncarnationId { get; private set; }
 
     /// <summary>The index of the current daemon run in the history, or -1 before the first start.</summary>
     public int Incarnation { get; private set; } = -1;
@@ -63,10 +63,10 @@ public sealed partial class Host : INodeEffects, INodeObserver
     public long BusyUntil { get; private set; }
 
     /// <summary>The time in nanoseconds that the daemon needs for each batch of inputs.</summary>
-    public long SlowBy { get; set; }
+    public long BatchDelay { get; set; }
 
     /// <summary>The time at which the host last started after a power loss, or 0 if it has never lost power.</summary>
-    internal long StartedMachineAt { get; private set; }
+    internal long PoweredOnAt { get; private set; }
 
     /// <summary>Disk writes fail while this is set.</summary>
     public bool DiskFails { get; set; }
@@ -93,19 +93,19 @@ public sealed partial class Host : INodeEffects, INodeObserver
     public bool IsLeaving => IsRunning && _isLeaving;
 
     /// <summary>The current time on this host's clock.</summary>
-    public Instant Local => new(ClockOffset + _world.Now + DriftAt(_world.Now));
+    public Instant LocalTime => new(ClockOffset + _world.Now + DriftAt(_world.Now));
 
     /// <summary>Updates the incarnation index after the history has started a new segment, which numbers incarnations differently.</summary>
-    internal void Renumber()
+    internal void UpdateIncarnationIndex()
     {
-        if (Incarnation >= 0) Incarnation = _world.History.IndexOf(new ViewMember(Id, Boot.Short));
+        if (Incarnation >= 0) Incarnation = _world.History.IndexOf(new ViewMember(Id, IncarnationId.Short));
     }
 
     /// <summary>Takes a snapshot of the disk: the ring sequence reservations, the quorum record and the replicated tables.</summary>
-    public DiskImage TakeImage() => new(Disk.Image(), _quorumOnDisk) { Tables = TablesOnDisk };
+    public DiskImage TakeDiskImage() => new(Disk.TakeImage(), _quorumOnDisk) { Tables = TablesOnDisk };
 
     /// <summary>Starts the daemon from an older disk snapshot. Everything written after the snapshot is lost.</summary>
-    public void StartWith(DiskImage image)
+    public void StartFromDiskImage(DiskImage image)
     {
         if (IsRunning) return;
         Disk.Restore(image.Reservations);
@@ -127,27 +127,27 @@ public sealed partial class Host : INodeEffects, INodeObserver
             Disk.Replace();
             Keeper.Clear();
             _isWithoutPower = true;
-            if (_world.Keepers is not null) foreach (var program in LockPrograms) program.LosePower();   // a new disk means replaced hardware, so operators may confirm the old host as down
+            if (_world.Keepers is not null) foreach (var program in LockClients) program.LosePower();   // a new disk means replaced hardware, so operators may confirm the old host as down
         }
 
-        if (_isWithoutPower) (_isWithoutPower, StartedMachineAt) = (false, _world.Now);
+        if (_isWithoutPower) (_isWithoutPower, PoweredOnAt) = (false, _world.Now);
         Generation++;
-        Boot = new IncarnationId(_random.NextUInt64(), _random.NextUInt64());
-        Incarnation = _world.History.Begin(new ViewMember(Id, Boot.Short), hasDisk && !isOlderDisk);
-        (View, Views, BusyUntil, SlowBy, _tickAt, TripwireNeighbours) = (null, 0, 0, 0, long.MaxValue, NodeSet.Empty);
-        (_isLeaving, _sleepsSince, _sleptThrough, _deliveredAfterSleep) = (false, null, null, null);
-        (_isToFollow, _knowsKeeper, _mayHoldUntil, _keepsUntil, _isKept) = (false, false, 0, 0, false);
+        IncarnationId = new IncarnationId(_random.NextUInt64(), _random.NextUInt64());
+        Incarnation = _world.History.AddIncarnation(new ViewMember(Id, IncarnationId.Short), hasDisk && !isOlderDisk);
+        (View, Views, BusyUntil, BatchDelay, _tickAt, TripwireNeighbours) = (null, 0, 0, 0, long.MaxValue, NodeSet.Empty);
+        (_isLeaving, _pausedSince, _oversleptView, _deliveredAfterSleep) = (false, null, null, null);
+        (_isReconfigureScheduled, _hasKeeperReported, _leaseExpiry, _restartGraceUntil, _isRestartGraceActive) = (false, false, 0, 0, false);
         _absentSince.Clear();
         _awaitedSince.Clear();
-        LocksSeen = default;
-        ForgetSessions();
-        ForgetRecords(hasDisk);
-        _leaseTold = null;
+        LastCheckedLockPosition = default;
+        ResetSessions();
+        ResetRecords(hasDisk);
+        _recordedLease = null;
         var sequence = Disk.Read();
-        Node = _world.Build(this, sequence);
-        _world.Trace(this, $"started incarnation {Boot.Short:x16} after ring sequence {sequence:x}");
-        Node.Start(Local, this);
-        TellPlan(Node);
+        Node = _world.CreateNode(this, sequence);
+        _world.Trace(this, $"started incarnation {IncarnationId.Short:x16} after ring sequence {sequence:x}");
+        Node.Start(LocalTime, this);
+        DeliverFencingPlan(Node);
         ConnectKeeper();
         AfterInput();
     }
@@ -159,20 +159,20 @@ public sealed partial class Host : INodeEffects, INodeObserver
     public void LosePower()
     {
         HasMains = false;
-        GoDark();
+        PowerOff();
     }
 
-    private void GoDark()
+    private void PowerOff()
     {
         Crash(closesConnections: false);
         Keeper.Clear();
         _isWithoutPower = true;
-        foreach (var program in LockPrograms) program.LosePower();
+        foreach (var program in LockClients) program.LosePower();
         _world.Trace(this, "lost power");
     }
 
     /// <summary>Returns true if the host was powered off at some time since the given instant.</summary>
-    public bool WasOffSince(long instant) => _isWithoutPower || StartedMachineAt > instant;
+    public bool WasOffSince(long instant) => _isWithoutPower || PoweredOnAt > instant;
 
     private void Crash(bool closesConnections)
     {
@@ -181,7 +181,7 @@ public sealed partial class Host : INodeEffects, INodeObserver
         _world.Trace(this, "crashed");
         Disk.Crash(_random.Chance(0.8));
         Stop();
-        if (closesConnections) _world.TellNeighbours(this);
+        if (closesConnections) _world.CloseTripwires(this);
     }
 
     /// <summary>Asks the node to leave the cluster cleanly.</summary>
@@ -190,7 +190,7 @@ public sealed partial class Host : INodeEffects, INodeObserver
         if (Node is not { } node) return;
         _world.Trace(this, "is asked to leave");
         _isLeaving = true;
-        node.Leave(Local, this);
+        node.Leave(LocalTime, this);
         AfterInput();
     }
 
@@ -198,9 +198,9 @@ public sealed partial class Host : INodeEffects, INodeObserver
     public void ReplaceKeys(IReadOnlyList<ClusterKey> keys)
     {
         Keys = keys;
-        if (Awake() is not { } node) return;
+        if (GetAwakeNode() is not { } node) return;
         _world.Trace(this, $"reads keys ({string.Join(',', keys.Select(key => $"{key.Id}{(key.Active ? " active" : "")}"))})");
-        node.ReplaceKeys(Local, keys, this);
+        node.ReplaceKeys(LocalTime, keys, this);
         AfterInput();
     }
 
@@ -209,57 +209,57 @@ public sealed partial class Host : INodeEffects, INodeObserver
     {
         if (!IsRunning) return;
         _world.Trace(this, $"paused for {nanoseconds / 1_000_000} ms");
-        _sleepsSince ??= Local;
+        _pausedSince ??= LocalTime;
         BusyUntil = Math.Max(BusyUntil, _world.Now + nanoseconds);
-        WakeLater();
+        ScheduleWake();
     }
 
     /// <summary>Ends a pause or slowdown of the daemon immediately.</summary>
     public void Resume()
     {
-        (BusyUntil, SlowBy) = (0, 0);
-        if (IsRunning) Work();
+        (BusyUntil, BatchDelay) = (0, 0);
+        if (IsRunning) RunEventLoop();
     }
 
     /// <summary>Submits a message the given number of times, and then notifies the node that no more messages are waiting.</summary>
     public SubmitResult Submit(ReadOnlySpan<byte> payload, DeliveryLevel level, int count = 1)
     {
         if (Node is not { } node || _world.Now < BusyUntil) return new SubmitResult(SubmitStatus.NotRunning, 0);
-        NoteAwake();
+        DetectOversleep();
         var result = default(SubmitResult);
-        var hash = KeyedHashCipherSuite.Fold(0, payload);
+        var hash = KeyedHashCipherSuite.ComputeHash(0, payload);
         for (var i = 0; i < count; i++)
         {
-            result = node.Submit(Local, payload, level, this);
+            result = node.Submit(LocalTime, payload, level, this);
             if (result.Status != SubmitStatus.Accepted) break;
             _world.History.Sent(Incarnation, _world.Now, result.Counter, hash, payload.Length, level);
         }
-        node.OnSubmitted(Local, this);
+        node.OnSubmitted(LocalTime, this);
         AfterInput();
         return result;
     }
 
-    internal void Arrive(Datagram datagram)
+    internal void ReceiveDatagram(Datagram datagram)
     {
         if (!IsRunning)
         {
-            _world.AnswerUnreachable(this, datagram);
+            _world.SendPortUnreachable(this, datagram);
             datagram.Release();
             return;
         }
         if (_socket.Count >= SocketQueueMax) datagram.Release();
         else _socket.Enqueue(datagram);
-        if (_world.Now >= BusyUntil) Work();
-        else WakeLater();
+        if (_world.Now >= BusyUntil) RunEventLoop();
+        else ScheduleWake();
     }
 
     internal void Tick(long at)
     {
         if (at != _tickAt) return;
-        NoteProgress(at, ref _ticksNow, TicksAtOnceMax, "ticks");
+        CheckForLivelock(at, ref _ticksNow, MaxTicksPerInstant, "ticks");
         _tickAt = long.MaxValue;
-        if (_world.Now >= BusyUntil) Work();
-        else WakeLater();
+        if (_world.Now >= BusyUntil) RunEventLoop();
+        else ScheduleWake();
     }
 
     /// <summary>Returns true if the timer is still set to this time, that is, it has not been rescheduled.</summary>
@@ -269,44 +269,44 @@ public sealed partial class Host : INodeEffects, INodeObserver
     {
         _isWakeDue = false;
         if (!IsRunning) return;
-        if (_world.Now >= BusyUntil) Work();
-        else WakeLater();
+        if (_world.Now >= BusyUntil) RunEventLoop();
+        else ScheduleWake();
     }
 
-    internal void Hint(NodeId peer, LinkHint hint)
+    internal void ReceiveLinkHint(NodeId peer, LinkHint hint)
     {
         if (Node is not { } node || _world.Now < BusyUntil) return;
-        NoteAwake();
-        node.OnHint(Local, peer, hint, this);
+        DetectOversleep();
+        node.OnHint(LocalTime, peer, hint, this);
         AfterInput();
     }
 
-    internal void WriteEnds()
+    internal void CompleteDiskWrite()
     {
         if (Node is not { } node) return;
         if (_world.Now < BusyUntil)
         {
-            _world.Schedule(BusyUntil, DueKind.DiskWrite, Position, Generation, 0, null);
+            _world.Schedule(BusyUntil, ScheduledEventKind.DiskWrite, Position, Generation, 0, null);
             return;
         }
-        NoteAwake();
+        DetectOversleep();
         if (DiskFails)
         {
             // Like the daemon, retry a failed write. Meanwhile the node continues with the ring sequences that it has already reserved.
-            _world.Schedule(_world.Now + 1_000_000_000, DueKind.DiskWrite, Position, Generation, 0, null);
+            _world.Schedule(_world.Now + 1_000_000_000, ScheduledEventKind.DiskWrite, Position, Generation, 0, null);
             return;
         }
-        node.OnReserved(Local, Disk.End(), this);
+        node.OnReserved(LocalTime, Disk.CompleteWrite(), this);
         AfterInput();
     }
 
     /// <summary>Runs the daemon's event loop until the socket queue is empty: a batch of datagrams, the end of the batch, then the timer.</summary>
-    private void Work()
+    private void RunEventLoop()
     {
-        NoteAwake();
+        DetectOversleep();
         do
         {
-            var now = Local;
+            var now = LocalTime;
             for (var i = 0; i < BatchMax && Node is not null && _socket.TryDequeue(out var datagram); i++)
             {
                 var source = datagram.From >= 0 ? _world.Nodes[datagram.From] : (NodeId?)null;
@@ -317,34 +317,34 @@ public sealed partial class Host : INodeEffects, INodeObserver
             if (Node is { } node && node.NextDeadline <= now) node.OnTick(now, this);
         }
         while (Node is not null && _socket.Count > 0);
-        if (SlowBy > 0) BusyUntil = _world.Now + SlowBy;
+        if (BatchDelay > 0) BusyUntil = _world.Now + BatchDelay;
         AfterInput();
     }
 
     /// <summary>After a pause, detects whether the node overslept, that is, woke at least link_down after its next deadline.</summary>
-    private void NoteAwake()
+    private void DetectOversleep()
     {
-        if (_sleepsSince is not { } since || _world.Now < BusyUntil || Node is not { } node) return;
-        _sleepsSince = null;
+        if (_pausedSince is not { } since || _world.Now < BusyUntil || Node is not { } node) return;
+        _pausedSince = null;
         var awake = since < node.NextDeadline ? node.NextDeadline : since;
-        if (Local - awake >= _linkDown && !_isLeaving) (_sleptThrough, _deliveredAfterSleep) = (View, null);
+        if (LocalTime - awake >= _linkDown && !_isLeaving) (_oversleptView, _deliveredAfterSleep) = (View, null);
     }
 
     /// <summary>Checks D15: a node that overslept in a view delivers nothing more in that view, except at the instant at which it leaves the view.</summary>
-    private void CheckSlept(bool isRegularView)
+    private void CheckDeliveryAfterOversleep(bool isRegularView)
     {
-        if (_sleptThrough is null || _isLeaving) return;
+        if (_oversleptView is null || _isLeaving) return;
         if (_deliveredAfterSleep < _world.Now)
         {
-            throw new PromiseBrokenException(
-                "D15", $"node {Id} was paused longer than link_down in view {_sleptThrough.Id} but continued to deliver in that view, {(_world.Now - _deliveredAfterSleep) / 1e6:F3} ms before it left the view");
+            throw new InvariantViolationException(
+                "D15", $"node {Id} was paused longer than link_down in view {_oversleptView.Id} but continued to deliver in that view, {(_world.Now - _deliveredAfterSleep) / 1e6:F3} ms before it left the view");
         }
-        if (isRegularView) _sleptThrough = null;
+        if (isRegularView) _oversleptView = null;
         else _deliveredAfterSleep = _world.Now;
     }
 
     /// <summary>Counts the events at one instant and throws if there are too many. A node that never lets time advance would hang its daemon.</summary>
-    private void NoteProgress(long now, ref (long At, int Count) seen, int max, string what)
+    private void CheckForLivelock(long now, ref (long At, int Count) seen, int max, string what)
     {
         seen = seen.At == now ? (now, seen.Count + 1) : (now, 1);
         if (seen.Count > max) throw new LivelockException($"node {Id} had more than {max} {what} at {now / 1e6:F3} ms");
@@ -353,29 +353,29 @@ public sealed partial class Host : INodeEffects, INodeObserver
     private void AfterInput()
     {
         if (Node is not { } node) return;
-        TellLease(node);
-        KeepResources(node);
-        LookAtLocks(node);
+        RecordLease(node);
+        LeaveIfRestartConfirmed(node);
+        CheckLockTable(node);
         var deadline = node.NextDeadline;
         if (deadline == Instant.Never) return;
-        var at = Math.Max(Global(deadline), _world.Now);
+        var at = Math.Max(ToGlobalTime(deadline), _world.Now);
         if (at >= _tickAt) return;
         _tickAt = at;
-        _world.Schedule(at, DueKind.Tick, Position, Generation, at, null);
+        _world.Schedule(at, ScheduledEventKind.Tick, Position, Generation, at, null);
     }
 
-    private void WakeLater()
+    private void ScheduleWake()
     {
         if (_isWakeDue) return;
         _isWakeDue = true;
-        _world.Schedule(BusyUntil, DueKind.Wake, Position, Generation, 0, null);
+        _world.Schedule(BusyUntil, ScheduledEventKind.Wake, Position, Generation, 0, null);
     }
 
-    private long Global(Instant local)
+    private long ToGlobalTime(Instant local)
     {
         var elapsed = local.Nanoseconds - ClockOffset;
         if (ClockDriftPpm == 0) return elapsed;
-        var at = elapsed is > -PlainMax and < PlainMax ? elapsed * 1_000_000 / (1_000_000 + ClockDriftPpm) : (long)((Int128)elapsed * 1_000_000 / (1_000_000 + ClockDriftPpm));
+        var at = elapsed is > -MaxInt64SafeTime and < MaxInt64SafeTime ? elapsed * 1_000_000 / (1_000_000 + ClockDriftPpm) : (long)((Int128)elapsed * 1_000_000 / (1_000_000 + ClockDriftPpm));
         while (at + DriftAt(at) < elapsed) at++;
         return at;
     }
@@ -384,13 +384,13 @@ public sealed partial class Host : INodeEffects, INodeObserver
     private long DriftAt(long time) => (time / 1_000_000 * ClockDriftPpm) + (time % 1_000_000 * ClockDriftPpm / 1_000_000);
 
     /// <summary>Below this time (a few hours), 64-bit arithmetic cannot overflow and is much faster than 128-bit arithmetic.</summary>
-    private const long PlainMax = long.MaxValue / 1_000_000;
+    private const long MaxInt64SafeTime = long.MaxValue / 1_000_000;
 
     private void Stop()
     {
-        _world.Words?.Ended(this);
-        CheckDecisions();
-        EndGroups();
+        _world.OperatorCommands?.OnDaemonEnded(this);
+        CheckDecisionReplay();
+        SaveGroupCounters();
         Node = null;
         View = null;
         _isWakeDue = false;
@@ -405,30 +405,30 @@ public sealed partial class Host : INodeEffects, INodeObserver
     INodeObserver INodeEffects.Observer => this;
 
     void INodeEffects.Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes) =>
-        _world.Network.Send(_world, Position, link, InWorld(targets), datagrams, segmentBytes);
+        _world.Network.Send(_world, Position, link, ToWorldNodeSet(targets), datagrams, segmentBytes);
 
     void INodeObserver.Deliver(in Delivery delivery, ReadOnlySpan<byte> payload)
     {
-        CheckSlept(isRegularView: false);
-        for (var times = _world.Distortion?.TimesDelivered?.Invoke(this, delivery) ?? 1; times > 0; times--)
+        CheckDeliveryAfterOversleep(isRegularView: false);
+        for (var times = _world.HistoryDistortion?.TimesDelivered?.Invoke(this, delivery) ?? 1; times > 0; times--)
         {
-            _world.History.Delivered(Incarnation, _world.Now, delivery, KeyedHashCipherSuite.Fold(0, payload), payload.Length);
+            _world.History.Delivered(Incarnation, _world.Now, delivery, KeyedHashCipherSuite.ComputeHash(0, payload), payload.Length);
         }
         _world.OnDelivered(this, delivery, payload);
     }
 
     void INodeObserver.InstallView(View view)
     {
-        NoteProgress(_world.Now, ref _viewsNow, ViewsAtOnceMax, "views");
-        if (!view.Transitional) CheckSlept(isRegularView: true);
-        if (view.Transitional) _world.History.GroupsKnown(Incarnation, !Node!.Groups.IsSynchronising); // not null: only a running node installs a view
+        CheckForLivelock(_world.Now, ref _viewsNow, MaxViewsPerInstant, "views");
+        if (!view.Transitional) CheckDeliveryAfterOversleep(isRegularView: true);
+        if (view.Transitional) _world.History.RecordJoinListStatus(Incarnation, !Node!.Groups.IsSynchronising); // not null: only a running node installs a view
         _world.History.Installed(Incarnation, _world.Now, view.Id, view.Members);
         Views++;
-        if (!view.Transitional) NoteAbsent(view);
-        if (!view.Transitional) NoteMet(view);
+        if (!view.Transitional) TrackAbsentNodes(view);
+        if (!view.Transitional) TrackRejoinedFencers(view);
         _isBetweenViews = view.Transitional;
         if (!view.Transitional) View = view;
-        FollowSoon();
+        ScheduleReconfigure();
         _world.OnInstalled(this, view);
     }
 
@@ -441,12 +441,12 @@ public sealed partial class Host : INodeEffects, INodeObserver
 
     void INodeEffects.Reserve(ulong upTo)
     {
-        Disk.Begin(upTo);
+        Disk.BeginWrite(upTo);
         _world.Trace(this, $"reserves ring sequences up to {upTo:x}");
-        _world.Schedule(_world.Now + DiskLatency, DueKind.DiskWrite, Position, Generation, 0, null);
+        _world.Schedule(_world.Now + DiskLatency, ScheduledEventKind.DiskWrite, Position, Generation, 0, null);
     }
 
-    void INodeEffects.Neighbours(NodeSet neighbours) => TripwireNeighbours = InWorld(neighbours);
+    void INodeEffects.Neighbours(NodeSet neighbours) => TripwireNeighbours = ToWorldNodeSet(neighbours);
 
     void INodeEffects.DiscardReceived()
     {
@@ -454,14 +454,14 @@ public sealed partial class Host : INodeEffects, INodeObserver
         ClearSocket();
     }
 
-    void INodeObserver.LogEvent(NodeLogEvent nodeEvent) => _world.OnFact(this, nodeEvent);
+    void INodeObserver.LogEvent(NodeLogEvent nodeEvent) => _world.OnLogEvent(this, nodeEvent);
 
     void INodeEffects.Left()
     {
         _world.History.Left(Incarnation, _world.Now);
         _world.Trace(this, "left the cluster");
         Stop();
-        _world.TellNeighbours(this);
+        _world.CloseTripwires(this);
     }
 }
 
@@ -476,7 +476,7 @@ public sealed class LivelockException(string message) : Exception(message);
 
 /// <summary>Thrown when a guarantee that the history checker does not cover is violated.</summary>
 /// <param name="id">The ID of the violated invariant (docs/protocol/invariants.md) or deviation (docs/protocol/deviations.md).</param>
-public sealed class PromiseBrokenException(string id, string message) : Exception(message)
+public sealed class InvariantViolationException(string id, string message) : Exception(message)
 {
     public string Id { get; } = id;
 }

@@ -12,13 +12,13 @@ public sealed class KeyedHashCipherSuite : ICipherSuite
 
     private sealed class Cipher(ReadOnlySpan<byte> key) : ICipher
     {
-        private readonly ulong _left = Fold(0x243F6A8885A308D3, key);
-        private readonly ulong _right = Fold(0x13198A2E03707344, key);
+        private readonly ulong _left = ComputeHash(0x243F6A8885A308D3, key);
+        private readonly ulong _right = ComputeHash(0x13198A2E03707344, key);
 
         public void Seal(ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> plaintext, Span<byte> sealedBytes)
         {
             plaintext.CopyTo(sealedBytes);
-            var (left, right) = Tag(nonce, associatedData, sealedBytes[..plaintext.Length]);
+            var (left, right) = ComputeTag(nonce, associatedData, sealedBytes[..plaintext.Length]);
             BinaryPrimitives.WriteUInt64LittleEndian(sealedBytes[plaintext.Length..], left);
             BinaryPrimitives.WriteUInt64LittleEndian(sealedBytes[(plaintext.Length + 8)..], right);
         }
@@ -27,7 +27,7 @@ public sealed class KeyedHashCipherSuite : ICipherSuite
         {
             if (sealedBytes.Length < ICipher.TagBytes) return false;
             var text = sealedBytes[..^ICipher.TagBytes];
-            var (left, right) = Tag(nonce, associatedData, text);
+            var (left, right) = ComputeTag(nonce, associatedData, text);
             if (BinaryPrimitives.ReadUInt64LittleEndian(sealedBytes[text.Length..]) != left) return false;
             if (BinaryPrimitives.ReadUInt64LittleEndian(sealedBytes[(text.Length + 8)..]) != right) return false;
             text.CopyTo(plaintext);
@@ -38,15 +38,15 @@ public sealed class KeyedHashCipherSuite : ICipherSuite
         {
         }
 
-        private (ulong Left, ulong Right) Tag(ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> text)
+        private (ulong Left, ulong Right) ComputeTag(ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> text)
         {
-            var hash = Fold(Fold(Fold(_left, nonce), associatedData), text);
+            var hash = ComputeHash(ComputeHash(ComputeHash(_left, nonce), associatedData), text);
             return (hash, (hash ^ _right) * 0x9FB21C651E98DF25);
         }
     }
 
     /// <summary>Computes a 64-bit hash of the bytes and their length. The simulator also uses it to compare payloads.</summary>
-    internal static ulong Fold(ulong hash, ReadOnlySpan<byte> bytes)
+    internal static ulong ComputeHash(ulong hash, ReadOnlySpan<byte> bytes)
     {
         hash ^= (ulong)bytes.Length * 0x9E3779B97F4A7C15;
         var words = MemoryMarshal.Cast<byte, ulong>(bytes);

@@ -6,7 +6,7 @@ namespace Membership.Virtual;
 public sealed record NetworkOptions
 {
     /// <summary>The base one-way latency.</summary>
-    public long Hop { get; init; } = 2_000_000;
+    public long Latency { get; init; } = 2_000_000;
 
     /// <summary>The maximum random delay added to the base latency. Jitter does not reorder datagrams.</summary>
     public long Jitter { get; init; }
@@ -15,10 +15,10 @@ public sealed record NetworkOptions
 
     public double Duplication { get; init; }
 
-    /// <summary>The probability that a datagram is delayed by up to <see cref="ReorderBy"/> while others overtake it.</summary>
+    /// <summary>The probability that a datagram is delayed by up to <see cref="MaxReorderDelay"/> while others overtake it.</summary>
     public double Reordering { get; init; }
 
-    public long ReorderBy { get; init; }
+    public long MaxReorderDelay { get; init; }
 
     public double Corruption { get; init; }
 
@@ -47,13 +47,13 @@ public sealed class Network(int nodes, int links, SeededRandom random)
     public NetworkOptions Options { get; set; } = new();
 
     /// <summary>A temporarily reduced path MTU in bytes, above which datagrams are dropped, or 0 if the MTU is not reduced.</summary>
-    public int ShrunkPathBytes { get; set; }
+    public int ReducedPathBytes { get; set; }
 
     /// <summary>A temporary additional loss probability on all paths.</summary>
     public double ExtraLoss { get; set; }
 
     /// <summary>An optional filter for scenarios. It is called with each datagram and its recipient, and returns true to drop the datagram.</summary>
-    public Func<Datagram, int, bool>? Drops { get; set; }
+    public Func<Datagram, int, bool>? DropFilter { get; set; }
 
     public long Sent { get; private set; }
 
@@ -63,19 +63,19 @@ public sealed class Network(int nodes, int links, SeededRandom random)
 
     public long Duplicated { get; private set; }
 
-    public long HeldBack { get; private set; }
+    public long Reordered { get; private set; }
 
     public long Corrupted { get; private set; }
 
     public long Replayed { get; private set; }
 
     /// <summary>Blocks (+1) or unblocks (-1) one direction of one link. Blocks are counted, so each must be removed separately.</summary>
-    public void Cut(int from, int to, int link, int change) => _cuts[Path(from, to, link)] += change;
+    public void Cut(int from, int to, int link, int change) => _cuts[GetPathIndex(from, to, link)] += change;
 
     /// <summary>Starts (+1) or stops (-1) dropping a node's data frames, while its other datagrams still arrive. Calls are counted. Has no effect on encrypted datagrams.</summary>
     public void LoseFrames(int from, int change) => _framesLost[from] += change;
 
-    public bool IsCut(int from, int to, int link) => _cuts[Path(from, to, link)] > 0;
+    public bool IsCut(int from, int to, int link) => _cuts[GetPathIndex(from, to, link)] > 0;
 
     /// <summary>Returns true if all links from one node to the other are blocked.</summary>
     public bool IsCut(int from, int to)
@@ -92,7 +92,7 @@ public sealed class Network(int nodes, int links, SeededRandom random)
     {
         Array.Clear(_cuts);
         Array.Clear(_framesLost);
-        ShrunkPathBytes = 0;
+        ReducedPathBytes = 0;
         ExtraLoss = 0;
     }
 
@@ -111,10 +111,10 @@ public sealed class Network(int nodes, int links, SeededRandom random)
     }
 
     /// <summary>Injects a datagram that no node has transmitted.</summary>
-    internal void Inject(World world, int pretendedFrom, byte link, int to, ReadOnlySpan<byte> bytes)
+    internal void Inject(World world, int claimedSender, byte link, int to, ReadOnlySpan<byte> bytes)
     {
-        var datagram = _pool.Rent(pretendedFrom, link, bytes);
-        Arrive(world, datagram, to, world.Now + Options.Hop);
+        var datagram = _pool.Rent(claimedSender, link, bytes);
+        ScheduleArrival(world, datagram, to, world.Now + Options.Latency);
         datagram.Release();
     }
 
@@ -127,7 +127,7 @@ public sealed class Network(int nodes, int links, SeededRandom random)
             var target = random.Chance(0.25) ? random.Next(nodes) : to;
             if (target == datagram.From || IsCut(Math.Max(datagram.From, 0), target, datagram.Link)) continue;
             Replayed++;
-            Arrive(world, datagram, target, world.Now + Options.Hop + random.Between(0, Options.Hop));
+            ScheduleArrival(world, datagram, target, world.Now + Options.Latency + random.Between(0, Options.Latency));
         }
     }
 
@@ -135,29 +135,29 @@ public sealed class Network(int nodes, int links, SeededRandom random)
     {
         Sent++;
         Bytes += datagram.Length;
-        var path = Path(datagram.From, to, datagram.Link);
-        if (_cuts[path] > 0 || datagram.Length > Options.PathBytes || (ShrunkPathBytes > 0 && datagram.Length > ShrunkPathBytes) ||
-            (_framesLost[datagram.From] > 0 && Peek.Of(datagram.Bytes) is DatagramKind.Data or DatagramKind.Fragment) || random.Chance(Options.Loss + ExtraLoss) || Drops?.Invoke(datagram, to) == true)
+        var path = GetPathIndex(datagram.From, to, datagram.Link);
+        if (_cuts[path] > 0 || datagram.Length > Options.PathBytes || (ReducedPathBytes > 0 && datagram.Length > ReducedPathBytes) ||
+            (_framesLost[datagram.From] > 0 && DatagramInspector.GetKind(datagram.Bytes) is DatagramKind.Data or DatagramKind.Fragment) || random.Chance(Options.Loss + ExtraLoss) || DropFilter?.Invoke(datagram, to) == true)
         {
             Lost++;
             return;
         }
-        var at = world.Now + Options.Hop + (Options.Jitter > 0 ? random.Between(0, Options.Jitter) : 0);
+        var at = world.Now + Options.Latency + (Options.Jitter > 0 ? random.Between(0, Options.Jitter) : 0);
         if (random.Chance(Options.Reordering))
         {
-            HeldBack++;
-            at += random.Between(0, Options.ReorderBy);
+            Reordered++;
+            at += random.Between(0, Options.MaxReorderDelay);
         }
         else
         {
             at = _lastArrival[path] = Math.Max(at, _lastArrival[path]);
         }
         if (random.Chance(Options.Corruption)) Corrupt(world, datagram, to, at);
-        else Arrive(world, datagram, to, at);
+        else ScheduleArrival(world, datagram, to, at);
         if (random.Chance(Options.Duplication))
         {
             Duplicated++;
-            Arrive(world, datagram, to, at + random.Between(0, Options.Hop * 4));
+            ScheduleArrival(world, datagram, to, at + random.Between(0, Options.Latency * 4));
         }
         if (Options.Replay > 0) Record(world, datagram, to);
     }
@@ -166,9 +166,9 @@ public sealed class Network(int nodes, int links, SeededRandom random)
     {
         Corrupted++;
         var copy = _pool.Rent(datagram.From, datagram.Link, datagram.Bytes);
-        if (random.Chance(0.2)) copy.Shorten(random.Next(copy.Length) + 1);
+        if (random.Chance(0.2)) copy.Truncate(random.Next(copy.Length) + 1);
         else copy.Buffer[random.Next(copy.Length)] ^= (byte)(1 << random.Next(8));
-        Arrive(world, copy, to, at);
+        ScheduleArrival(world, copy, to, at);
         copy.Release();
     }
 
@@ -182,16 +182,16 @@ public sealed class Network(int nodes, int links, SeededRandom random)
             _recorded.Add((copy, to));
             return;
         }
-        var place = random.Next(RecordedMax);
-        _recorded[place].Datagram.Release();
-        _recorded[place] = (copy, to);
+        var index = random.Next(RecordedMax);
+        _recorded[index].Datagram.Release();
+        _recorded[index] = (copy, to);
     }
 
-    private static void Arrive(World world, Datagram datagram, int to, long at)
+    private static void ScheduleArrival(World world, Datagram datagram, int to, long at)
     {
-        datagram.Share();
-        world.Schedule(at, DueKind.Datagram, to, 0, 0, datagram);
+        datagram.AddReference();
+        world.Schedule(at, ScheduledEventKind.Datagram, to, 0, 0, datagram);
     }
 
-    private int Path(int from, int to, int link) => (((from * nodes) + to) * links) + link;
+    private int GetPathIndex(int from, int to, int link) => (((from * nodes) + to) * links) + link;
 }

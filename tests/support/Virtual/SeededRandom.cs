@@ -6,7 +6,7 @@ public sealed class SeededRandom(ulong seed)
     private Xoshiro256 _stream = new(seed);
 
     /// <summary>Creates an independent stream that depends only on this stream's state and the given ID.</summary>
-    public SeededRandom Fork(ulong name) => new(_stream.SeedOf(name));
+    public SeededRandom Fork(ulong streamId) => new(_stream.DeriveSeed(streamId));
 
     public ulong NextUInt64() => _stream.NextUInt64();
 

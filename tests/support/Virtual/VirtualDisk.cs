@@ -11,14 +11,14 @@ public sealed class VirtualDisk
     private ulong _value;
 
     /// <summary>Starts a write, which overwrites the older generation.</summary>
-    public void Begin(ulong upTo)
+    public void BeginWrite(ulong upTo)
     {
         _writing = Newest == 0 ? 1 : 0;
         _value = upTo;
     }
 
     /// <summary>Completes the pending write and returns the value written.</summary>
-    public ulong End()
+    public ulong CompleteWrite()
     {
         _generations[_writing] = _value;
         _writing = -1;
@@ -40,7 +40,7 @@ public sealed class VirtualDisk
     }
 
     /// <summary>Returns a snapshot of the disk contents, so that a test can later roll the disk back.</summary>
-    public IReadOnlyList<ulong?> Image() => [.. _generations];
+    public IReadOnlyList<ulong?> TakeImage() => [.. _generations];
 
     /// <summary>Rolls the disk back to an earlier snapshot.</summary>
     public void Restore(IReadOnlyList<ulong?> image)

@@ -62,14 +62,14 @@ public sealed record WorldOptions
     public IReadOnlyList<ResourceSpec> Resources { get; init; } = [];
 
     /// <summary>The delays of keepers and resource processes. If null, they execute commands immediately.</summary>
-    public KeeperHabits? Keepers { get; init; }
+    public KeeperDelays? Keepers { get; init; }
 
     /// <summary>The fence devices and watchdogs of the hosts, or null if there are none.</summary>
-    public PowerHabits? Power { get; init; }
+    public VirtualFencingOptions? Power { get; init; }
 }
 
 /// <summary>Falsifies the events recorded in the history, to test that the invariant checker detects violations.</summary>
-public sealed record Distortion
+public sealed record HistoryDistortion
 {
     /// <summary>Returns how many times a delivery is recorded. The correct value is 1.</summary>
     public Func<Host, Delivery, int>? TimesDelivered { get; init; }
@@ -78,7 +78,7 @@ public sealed record Distortion
     public Func<Host, QuorumState, QuorumState>? Quorum { get; init; }
 
     /// <summary>Returns false to omit a group membership change from the history.</summary>
-    public Func<Host, GroupChange, bool>? TellsGroupChange { get; init; }
+    public Func<Host, GroupChange, bool>? RecordsGroupChange { get; init; }
 }
 
 /// <summary>A callback for each message that a host delivers.</summary>
@@ -94,21 +94,21 @@ public sealed partial class World
     private static readonly byte[] ForeignSecret = [.. Enumerable.Range(101, 32).Select(value => (byte)value)];
 
     /// <summary>The cluster keys that every host has until they are replaced.</summary>
-    public static readonly IReadOnlyList<ClusterKey> FirstKeys = [new ClusterKey(1, true, [.. ClusterSecret])];
+    public static readonly IReadOnlyList<ClusterKey> InitialKeys = [new ClusterKey(1, true, [.. ClusterSecret])];
 
     private readonly WorldOptions _options;
     private readonly ICipherSuite _ciphers;
     private readonly SeededRandom _random;
-    private readonly IAgenda _agenda;
+    private readonly IEventScheduler _scheduler;
     private readonly Dictionary<RingId, NodeId[]> _proposed = [];
-    private readonly Dictionary<long, Action> _calls = [];
-    private long _callNumber;
-    private ulong _tie;
+    private readonly Dictionary<long, Action> _callbacks = [];
+    private long _callbackNumber;
+    private ulong _tieBreaker;
 
-    /// <param name="agenda">Holds the pending events. If null, events run in time order.</param>
-    public World(WorldOptions options, ulong seed, ICipherSuite ciphers, IAgenda? agenda = null)
+    /// <param name="scheduler">Holds the pending events. If null, events run in time order.</param>
+    public World(WorldOptions options, ulong seed, ICipherSuite ciphers, IEventScheduler? scheduler = null)
     {
-        (_options, _ciphers, _agenda) = (options, ciphers, agenda ?? new EventQueue());
+        (_options, _ciphers, _scheduler) = (options, ciphers, scheduler ?? new EventQueue());
         _random = new SeededRandom(seed);
         Nodes = new NodeTable(Enumerable.Range(1, options.Nodes).Select(number => new NodeId((ushort)number)));
         Network = new Network(options.Nodes, options.Links, _random.Fork(1));
@@ -123,16 +123,16 @@ public sealed partial class World
 
     public TimeSpan LinkDown => _options.LinkDown;
 
-    internal KeeperHabits? Keepers => _options.Keepers;
+    internal KeeperDelays? Keepers => _options.Keepers;
 
     /// <summary>True if the run has resources for the keepers to manage.</summary>
     public bool HasResources => _options.Resources.Count > 0;
 
     /// <summary>Checks that operator commands are durable. Null in runs where a disk may be lost or two partitions may be quorate.</summary>
-    internal OperatorWords? Words { get; private set; }
+    internal OperatorCommandChecker? OperatorCommands { get; private set; }
 
     /// <summary>Starts checking that every resource table reflects the acknowledged operator commands (I43).</summary>
-    public void KeepWords() => Words = new OperatorWords(this);
+    public void EnableOperatorCommandCheck() => OperatorCommands = new OperatorCommandChecker(this);
 
     public HistoryChecker History { get; private set; } = new();
 
@@ -141,7 +141,7 @@ public sealed partial class World
     {
         if (!History.CanEndSegment) return false;
         History = History.EndSegment();
-        foreach (var host in Hosts) host.Renumber();
+        foreach (var host in Hosts) host.UpdateIncarnationIndex();
         foreach (var ring in _proposed.Keys.OrderBy(static ring => ring.Sequence).SkipLast(ProposalsKept).ToList()) _proposed.Remove(ring);
         return true;
     }
@@ -152,10 +152,10 @@ public sealed partial class World
     /// <summary>A hash of all events in execution order. Two runs with the same seed have the same hash.</summary>
     public ulong TraceHash { get; private set; }
 
-    public long EventsDone { get; private set; }
+    public long EventsProcessed { get; private set; }
 
     /// <summary>Counters of process group activity over all daemon runs.</summary>
-    public GroupTally GroupTally => new(History.GroupChanges, History.GroupDeliveries, Hosts.Sum(host => host.Synchronisations), Hosts.Sum(host => host.SynchronisationsCut));
+    public GroupStatistics GroupStatistics => new(History.GroupChanges, History.GroupDeliveries, Hosts.Sum(host => host.Synchronisations), Hosts.Sum(host => host.AbortedSynchronisations));
 
     /// <summary>If set, receives one trace line for each event.</summary>
     public Action<string>? TraceSink { get; set; }
@@ -164,16 +164,16 @@ public sealed partial class World
     public Action<int, bool>? StepDue { get; set; }
 
     /// <summary>Called for each log event that a node reports.</summary>
-    public Action<Host, NodeLogEvent>? FactReported { get; set; }
+    public Action<Host, NodeLogEvent>? LogEventReported { get; set; }
 
     /// <summary>Called for each message delivery. The payload is copied only if this callback is set.</summary>
     public Action<Host, Delivery, byte[]>? MessageDelivered { get; set; }
 
     /// <summary>Called for each message delivery, without the payload.</summary>
-    public DeliveryListener? Heard { get; set; }
+    public DeliveryListener? DeliveryObserved { get; set; }
 
     /// <summary>Falsifies the recorded history to test the invariant checker. If null, the real events are recorded.</summary>
-    public Distortion? Distortion { get; set; }
+    public HistoryDistortion? HistoryDistortion { get; set; }
 
     /// <summary>Called for each message that its sending node reports as failed.</summary>
     public Action<Host, ulong>? MessageFailed { get; set; }
@@ -185,47 +185,47 @@ public sealed partial class World
     public Action<Host, View>? ViewInstalled { get; set; }
 
     /// <summary>Processes the next event. Returns false if no event is pending.</summary>
-    public bool DoNext()
+    public bool ProcessNextEvent()
     {
-        if (_agenda.Count == 0) return false;
-        Do(_agenda.Pop());
+        if (_scheduler.Count == 0) return false;
+        ProcessEvent(_scheduler.Pop());
         return true;
     }
 
     /// <summary>Processes one event taken from the scheduler, on time or late. Virtual time never moves backwards.</summary>
-    public void Do(in Due due)
+    public void ProcessEvent(in ScheduledEvent due)
     {
         Now = Math.Max(Now, due.At);
-        EventsDone++;
-        Remember(due);
+        EventsProcessed++;
+        UpdateTraceHash(due);
         switch (due.Kind)
         {
-            case DueKind.Datagram: Hosts[due.Node].Arrive(due.Datagram!); break;
-            case DueKind.Tick when IsCurrent(due): Hosts[due.Node].Tick(due.Argument); break;
-            case DueKind.Wake when IsCurrent(due): Hosts[due.Node].Wake(); break;
-            case DueKind.DiskWrite when IsCurrent(due): Hosts[due.Node].WriteEnds(); break;
-            case DueKind.Hint when IsCurrent(due): Hosts[due.Node].Hint(Nodes[(int)(due.Argument >> 8)], (LinkHint)(byte)due.Argument); break;
-            case DueKind.Step: StepDue?.Invoke(due.Node, true); break;
-            case DueKind.Call: TakeCall(due.Argument)(); break;
-            case DueKind.StepEnd: StepDue?.Invoke(due.Node, false); break;
+            case ScheduledEventKind.Datagram: Hosts[due.Node].ReceiveDatagram(due.Datagram!); break;
+            case ScheduledEventKind.Tick when IsCurrent(due): Hosts[due.Node].Tick(due.Argument); break;
+            case ScheduledEventKind.Wake when IsCurrent(due): Hosts[due.Node].Wake(); break;
+            case ScheduledEventKind.DiskWrite when IsCurrent(due): Hosts[due.Node].CompleteDiskWrite(); break;
+            case ScheduledEventKind.Hint when IsCurrent(due): Hosts[due.Node].ReceiveLinkHint(Nodes[(int)(due.Argument >> 8)], (LinkHint)(byte)due.Argument); break;
+            case ScheduledEventKind.Step: StepDue?.Invoke(due.Node, true); break;
+            case ScheduledEventKind.Call: TakeCallback(due.Argument)(); break;
+            case ScheduledEventKind.StepEnd: StepDue?.Invoke(due.Node, false); break;
             default: break; // the event belongs to a daemon run that has ended
         }
     }
 
     /// <summary>Returns true if an event would have no effect, because its daemon run has ended or its timer was rescheduled.</summary>
-    public bool IsVoid(in Due due) => due.Kind switch
+    public bool IsObsolete(in ScheduledEvent due) => due.Kind switch
     {
-        DueKind.Tick => !IsCurrent(due) || !Hosts[due.Node].IsNextTick(due.Argument),
-        DueKind.Wake or DueKind.DiskWrite or DueKind.Hint => !IsCurrent(due),
+        ScheduledEventKind.Tick => !IsCurrent(due) || !Hosts[due.Node].IsNextTick(due.Argument),
+        ScheduledEventKind.Wake or ScheduledEventKind.DiskWrite or ScheduledEventKind.Hint => !IsCurrent(due),
         _ => false,
     };
 
     /// <summary>Processes all events up to a time. Stops early if a violation is found or <paramref name="until"/> returns true.</summary>
     public bool RunTo(long time, Func<bool>? until = null)
     {
-        while (_agenda.Count > 0 && _agenda.NextAt <= time)
+        while (_scheduler.Count > 0 && _scheduler.NextAt <= time)
         {
-            DoNext();
+            ProcessNextEvent();
             if (History.Violations.Count > 0) return false;
             if (until?.Invoke() == true) return true;
         }
@@ -234,15 +234,15 @@ public sealed partial class World
     }
 
     /// <summary>Schedules a callback at a virtual time. Used for events that are too rare to have their own event kind.</summary>
-    internal void At(long at, Action call)
+    internal void ScheduleAt(long at, Action call)
     {
-        _calls.Add(++_callNumber, call);
-        Schedule(Math.Max(at, Now), DueKind.Call, 0, 0, _callNumber, null);
+        _callbacks.Add(++_callbackNumber, call);
+        Schedule(Math.Max(at, Now), ScheduledEventKind.Call, 0, 0, _callbackNumber, null);
     }
 
-    private Action TakeCall(long number)
+    private Action TakeCallback(long number)
     {
-        _calls.Remove(number, out var call);
+        _callbacks.Remove(number, out var call);
         return call!; // not null: each callback is scheduled once, under a unique number
     }
 
@@ -250,34 +250,34 @@ public sealed partial class World
     public void Replay(int from, byte link, int to, ReadOnlySpan<byte> bytes) => Network.Inject(this, from, link, to, bytes);
 
     /// <summary>Schedules an event. Events due at the same time run in scheduling order, or in random order if ties are shuffled.</summary>
-    internal void Schedule(long at, DueKind kind, int node, int generation, long argument, Datagram? datagram)
+    internal void Schedule(long at, ScheduledEventKind kind, int node, int generation, long argument, Datagram? datagram)
     {
-        var tie = ++_tie;
+        var tie = ++_tieBreaker;
         if (_options.ShufflesTies) tie = (_random.NextUInt64() << 32) | (tie & uint.MaxValue);
-        _agenda.Push(new Due(at, tie, kind, node, generation, argument, datagram));
+        _scheduler.Push(new ScheduledEvent(at, tie, kind, node, generation, argument, datagram));
     }
 
-    internal MembershipNode Build(Host host, ulong ringSequence) =>
-        new(Start(host, ringSequence) with { Tables = host.TablesOnDisk }, _ciphers);
+    internal MembershipNode CreateNode(Host host, ulong ringSequence) =>
+        new(CreateStartOptions(host, ringSequence) with { Tables = host.TablesOnDisk }, _ciphers);
 
     /// <summary>Creates a node with the same configuration but a different cluster key, to simulate an intruder.</summary>
-    internal MembershipNode BuildForeign(NodeId id) =>
+    internal MembershipNode CreateNodeWithWrongKey(NodeId id) =>
         new(new NodeStartOptions(
-            LinkOptions(id, Nodes, _options.LinkDown, [new ClusterKey(1, true, [.. ForeignSecret])]), TotemOptions(id, Nodes, FileOf(id)), FileOf(id), null, new CpgOptions { Self = id },
+            LinkOptions(id, Nodes, _options.LinkDown, [new ClusterKey(1, true, [.. ForeignSecret])]), TotemOptions(id, Nodes, GetInitialConfiguration(id)), GetInitialConfiguration(id), null, new CpgOptions { Self = id },
             new IncarnationId(_random.NextUInt64(), _random.NextUInt64()), 0, 0, 1), _ciphers);
 
-    private NodeStartOptions Start(Host host, ulong ringSequence)
+    private NodeStartOptions CreateStartOptions(Host host, ulong ringSequence)
     {
-        var (record, rules) = (host.QuorumOnDisk, host.QuorumOnDisk?.Voting.VoterSet?.Options ?? host.File);
-        host.Table = new NodeTable((record?.Pending ?? []).Select(terms => terms.VoterSet!.Options).Append(rules).Append(host.File).SelectMany(each => each.Voters).Select(voter => voter.Node).Distinct());
+        var (record, activeOptions) = (host.QuorumOnDisk, host.QuorumOnDisk?.Voting.VoterSet?.Options ?? host.File);
+        host.Table = new NodeTable((record?.Pending ?? []).Select(voting => voting.VoterSet!.Options).Append(activeOptions).Append(host.File).SelectMany(each => each.Voters).Select(voter => voter.Node).Distinct());
         return new NodeStartOptions(
-            LinkOptions(host.Id, host.Table, rules.LinkDown, host.Keys), TotemOptions(host.Id, host.Table, rules), host.File with { Self = host.Id, SupportedProtocolVersion = host.KnowsRules }, record, new CpgOptions { Self = host.Id }, host.Boot, ringSequence,
+            LinkOptions(host.Id, host.Table, activeOptions.LinkDown, host.Keys), TotemOptions(host.Id, host.Table, activeOptions), host.File with { Self = host.Id, SupportedProtocolVersion = host.SupportedProtocolVersion }, record, new CpgOptions { Self = host.Id }, host.IncarnationId, ringSequence,
             ringSequence, (int)(_random.NextUInt64() >> 33))
-        { Resources = _options.Resources, SnapshotChunkBytes = 100, LockOperationsMax = _options.LockOperationsMax, Decisions = host.BeginDecisions() };   // small chunks, so that a simulated table snapshot spans several
+        { Resources = _options.Resources, SnapshotChunkBytes = 100, LockOperationsMax = _options.LockOperationsMax, Decisions = host.StartDecisionLog() };   // small chunks, so that a simulated table snapshot spans several
     }
 
     /// <summary>Returns the initial configuration file of a node.</summary>
-    public QuorumOptions FileOf(NodeId id) => (_options.Quorum ?? new QuorumOptions { Self = id, Voters = [.. Nodes.Nodes(Nodes.All).Select(node => new Voter(node, 1))] }) with
+    public QuorumOptions GetInitialConfiguration(NodeId id) => (_options.Quorum ?? new QuorumOptions { Self = id, Voters = [.. Nodes.Nodes(Nodes.All).Select(node => new Voter(node, 1))] }) with
     {
         Self = id,
         Lease = _options.Token + _options.Consensus,
@@ -298,9 +298,9 @@ public sealed partial class World
     };
 
     /// <summary>Creates the ring options with the run's timeouts. After a reload has changed the lease, the consensus timeout is 1.2 x the token timeout.</summary>
-    internal TotemOptions TotemOptions(NodeId id, NodeTable nodes, QuorumOptions rules)
+    internal TotemOptions TotemOptions(NodeId id, NodeTable nodes, QuorumOptions activeOptions)
     {
-        var token = rules.Lease == _options.Token + _options.Consensus ? _options.Token : rules.Lease / 2.2;
+        var token = activeOptions.Lease == _options.Token + _options.Consensus ? _options.Token : activeOptions.Lease / 2.2;
         return new TotemOptions
         {
             Nodes = nodes,
@@ -312,41 +312,41 @@ public sealed partial class World
             MessageBytesMax = _options.MessageBytesMax,
             QueueBytesMax = _options.QueueBytesMax,
             Votes = _options.Votes.Count == 0 ? [] : [.. nodes.Nodes(nodes.All).Select(node => _options.Votes[Nodes.Position(node)])],
-        }.WithProfile(token, rules.Lease - token, rules.LinkDown);
+        }.WithProfile(token, activeOptions.Lease - token, activeOptions.LinkDown);
     }
 
     /// <summary>Closes the tripwires (idle TCP connections that detect a crash) of an ended daemon's ring neighbours, unless a partition hides the close from them.</summary>
-    internal void TellNeighbours(Host gone)
+    internal void CloseTripwires(Host endedHost)
     {
         foreach (var host in Hosts)
         {
-            if (!host.IsRunning || !host.TripwireNeighbours.Contains(gone.Position) || Network.IsCut(gone.Position, host.Position)) continue;
-            Schedule(Now + Network.Options.Hop, DueKind.Hint, host.Position, host.Generation, ((long)gone.Position << 8) | (byte)LinkHint.TripwireClosed, null);
+            if (!host.IsRunning || !host.TripwireNeighbours.Contains(endedHost.Position) || Network.IsCut(endedHost.Position, host.Position)) continue;
+            Schedule(Now + Network.Options.Latency, ScheduledEventKind.Hint, host.Position, host.Generation, ((long)endedHost.Position << 8) | (byte)LinkHint.TripwireClosed, null);
         }
     }
 
-    internal void AnswerUnreachable(Host dead, Datagram datagram)
+    internal void SendPortUnreachable(Host dead, Datagram datagram)
     {
         if (datagram.From < 0 || !_random.Chance(Network.Options.Unreachable)) return;
         if (Network.IsCut(dead.Position, datagram.From, datagram.Link)) return;
         var sender = Hosts[datagram.From];
-        Schedule(Now + Network.Options.Hop, DueKind.Hint, sender.Position, sender.Generation, ((long)dead.Position << 8) | (byte)LinkHint.PortUnreachable, null);
+        Schedule(Now + Network.Options.Latency, ScheduledEventKind.Hint, sender.Position, sender.Generation, ((long)dead.Position << 8) | (byte)LinkHint.PortUnreachable, null);
     }
 
-    internal void OnFact(Host host, NodeLogEvent fact)
+    internal void OnLogEvent(Host host, NodeLogEvent logEvent)
     {
-        if (fact is NodeLogEvent.Ring { Event: TotemLogEvent.Consensus consensus }) _proposed[consensus.Ring] = host.Table.Nodes(consensus.Members);
-        if (fact is NodeLogEvent.Ring { Event: TotemLogEvent.Recovering recovering } && _proposed.TryGetValue(recovering.Ring, out var members))
+        if (logEvent is NodeLogEvent.Ring { Event: TotemLogEvent.Consensus consensus }) _proposed[consensus.Ring] = host.Table.Nodes(consensus.Members);
+        if (logEvent is NodeLogEvent.Ring { Event: TotemLogEvent.Recovering recovering } && _proposed.TryGetValue(recovering.Ring, out var members))
             History.Recovering(host.Incarnation, recovering.OldRing, members);
-        if (fact is NodeLogEvent.Ring { Event: TotemLogEvent.Committing committing } && committing.Members != committing.Proposal)
-            throw new PromiseBrokenException("D7", $"node {host.Id}: {Describe.Format(committing, host.Table)}");
-        FactReported?.Invoke(host, fact);
-        if (TraceSink is not null) Trace(host, Describe.Format(fact, host.Table));
+        if (logEvent is NodeLogEvent.Ring { Event: TotemLogEvent.Committing committing } && committing.Members != committing.Proposal)
+            throw new InvariantViolationException("D7", $"node {host.Id}: {Describe.Format(committing, host.Table)}");
+        LogEventReported?.Invoke(host, logEvent);
+        if (TraceSink is not null) Trace(host, Describe.Format(logEvent, host.Table));
     }
 
     internal void OnDelivered(Host host, in Delivery delivery, ReadOnlySpan<byte> payload)
     {
-        Heard?.Invoke(host, delivery);
+        DeliveryObserved?.Invoke(host, delivery);
         MessageDelivered?.Invoke(host, delivery, payload.ToArray());
         if (TraceSink is not null) Trace(host, Describe.Format(delivery, payload.Length));
     }
@@ -362,9 +362,9 @@ public sealed partial class World
         if (TraceSink is { } sink) sink(string.Create(CultureInfo.InvariantCulture, $"{Now / 1e6,12:F3} {host.Id,2} {text}"));
     }
 
-    private bool IsCurrent(in Due due) => due.Generation == Hosts[due.Node].Generation;
+    private bool IsCurrent(in ScheduledEvent due) => due.Generation == Hosts[due.Node].Generation;
 
-    private void Remember(in Due due)
+    private void UpdateTraceHash(in ScheduledEvent due)
     {
         var hash = TraceHash ^ (ulong)due.At ^ ((ulong)due.Kind << 56) ^ ((ulong)(uint)due.Node << 48);
         if (due.Datagram is { Length: > 0 } datagram) hash ^= (ulong)datagram.Length << 32 ^ datagram.Bytes[^1] ^ ((ulong)datagram.Bytes[datagram.Length / 2] << 8);

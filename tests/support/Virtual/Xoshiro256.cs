@@ -6,22 +6,22 @@ namespace Membership.Virtual;
 /// <remarks>This is a mutable struct: a copy continues independently from the same position in the stream.</remarks>
 public struct Xoshiro256
 {
-    private const ulong Golden = 0x9E3779B97F4A7C15;
-    private const ulong NameFactor = 0xD1B54A32D192ED03;
+    private const ulong GoldenRatio = 0x9E3779B97F4A7C15;
+    private const ulong StreamIdMultiplier = 0xD1B54A32D192ED03;
 
     private ulong _a, _b, _c, _d;
 
     /// <summary>Creates the random stream for a seed.</summary>
-    public Xoshiro256(ulong seed) => (_a, _b, _c, _d) = (Spread(ref seed), Spread(ref seed), Spread(ref seed), Spread(ref seed));
+    public Xoshiro256(ulong seed) => (_a, _b, _c, _d) = (SplitMix64(ref seed), SplitMix64(ref seed), SplitMix64(ref seed), SplitMix64(ref seed));
 
     /// <summary>Creates one of the numbered streams of a seed. Each stream can be reproduced without the others.</summary>
     public Xoshiro256(ulong seed, ulong number)
-        : this(seed ^ (number * NameFactor))
+        : this(seed ^ (number * StreamIdMultiplier))
     {
     }
 
     /// <summary>Derives the seed of another stream from this stream's current state and the given ID.</summary>
-    public readonly ulong SeedOf(ulong name) => _a ^ (name * NameFactor) ^ _d;
+    public readonly ulong DeriveSeed(ulong name) => _a ^ (name * StreamIdMultiplier) ^ _d;
 
     /// <summary>Returns the next 64 random bits.</summary>
     public ulong NextUInt64()
@@ -43,14 +43,14 @@ public struct Xoshiro256
     /// <summary>Returns a stable 64-bit hash of a name.</summary>
     public static ulong Hash(string name)
     {
-        var hash = Golden;
-        foreach (var letter in name) hash = Spread(ref hash) ^ letter;
+        var hash = GoldenRatio;
+        foreach (var letter in name) hash = SplitMix64(ref hash) ^ letter;
         return hash;
     }
 
-    private static ulong Spread(ref ulong state)
+    private static ulong SplitMix64(ref ulong state)
     {
-        var z = state += Golden;
+        var z = state += GoldenRatio;
         z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9;
         z = (z ^ (z >> 27)) * 0x94D049BB133111EB;
         return z ^ (z >> 31);

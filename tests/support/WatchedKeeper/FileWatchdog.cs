@@ -13,34 +13,34 @@ namespace Membership.WatchedKeeper;
 /// </summary>
 internal sealed class FileWatchdog : IWatchdog
 {
-    private const int LongTime = 60;
+    private const int DefaultTimeoutSeconds = 60;
 
     private readonly string _path;
-    private readonly int _least;
-    private readonly string[] _words;
+    private readonly int _minTimeoutSeconds;
+    private readonly string[] _headerFields;
 
     public FileWatchdog(int descriptor)
     {
         (Descriptor, _path) = (descriptor, new FileInfo($"/proc/self/fd/{descriptor}").LinkTarget!);   // Not null, because the descriptor is open.
-        var words = File.ReadLines(_path).First().Split(' ');
-        _words = words;
-        _least = int.Parse(words[1], CultureInfo.InvariantCulture);
-        Traits = new WatchdogTraits(words[0], words.Contains("alarm"), !words.Contains("stops-on-close"), words.Contains("endless"));
+        var headerFields = File.ReadLines(_path).First().Split(' ');
+        _headerFields = headerFields;
+        _minTimeoutSeconds = int.Parse(headerFields[1], CultureInfo.InvariantCulture);
+        Traits = new WatchdogTraits(headerFields[0], headerFields.Contains("alarm"), !headerFields.Contains("stops-on-close"), headerFields.Contains("endless"));
     }
 
     public int Descriptor { get; }
 
     public WatchdogTraits Traits { get; }
 
-    public TimeSpan? Timeout => TimeSpan.FromSeconds(File.ReadLines(_path).LastOrDefault(static line => line.StartsWith("time ", StringComparison.Ordinal)) is { } line ? int.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture) : LongTime);
+    public TimeSpan? Timeout => TimeSpan.FromSeconds(File.ReadLines(_path).LastOrDefault(static line => line.StartsWith("time ", StringComparison.Ordinal)) is { } line ? int.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture) : DefaultTimeoutSeconds);
 
     public TimeSpan Pretimeout =>
-        TimeSpan.FromSeconds(_words.Contains("fixed-pretimeout")
-            || (_words.Contains("pretimeout") && !File.ReadLines(_path).Contains("no-pretimeout")) ? 9 : 0);
+        TimeSpan.FromSeconds(_headerFields.Contains("fixed-pretimeout")
+            || (_headerFields.Contains("pretimeout") && !File.ReadLines(_path).Contains("no-pretimeout")) ? 9 : 0);
 
     public void DisablePretimeout() => Write("no-pretimeout");
 
-    public bool TrySetTimeout(TimeSpan timeout) => timeout.TotalSeconds >= _least && Write(string.Create(CultureInfo.InvariantCulture, $"time {timeout.TotalSeconds}"));
+    public bool TrySetTimeout(TimeSpan timeout) => timeout.TotalSeconds >= _minTimeoutSeconds && Write(string.Create(CultureInfo.InvariantCulture, $"time {timeout.TotalSeconds}"));
 
     public bool Feed() => Write(string.Create(CultureInfo.InvariantCulture, $"fed {LeasePage.Now}"));
 

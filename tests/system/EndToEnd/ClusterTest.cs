@@ -35,11 +35,11 @@ public abstract class ClusterTest(ITestOutputHelper output) : IAsyncLifetime
     {
         Prepare(plan);
         foreach (var node in Cluster.Nodes) node.Start();
-        return await Cluster.OneViewAsync(NamespaceCluster.FormationLimit);
+        return await Cluster.WaitForViewAsync(NamespaceCluster.FormationTimeout);
     }
 
     /// <summary>Cleans up anything that must be removed before the cluster's network is.</summary>
-    protected virtual void BeforeCluster()
+    protected virtual void BeforeClusterDisposal()
     {
     }
 
@@ -49,7 +49,7 @@ public abstract class ClusterTest(ITestOutputHelper output) : IAsyncLifetime
     /// <inheritdoc/>
     public async Task DisposeAsync()
     {
-        BeforeCluster();
+        BeforeClusterDisposal();
         if (_cluster is null) return;
         Output.WriteLine(_cluster.Logs());
         await _cluster.DisposeAsync();

@@ -12,65 +12,65 @@ namespace Membership.EndToEnd;
 public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const string Address = "10.98.0.100";
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [RootFact]
-    public async Task An_address_answers_from_the_next_machine_when_its_own_loses_power()
+    public async Task Virtual_IP_fails_over_when_its_node_loses_power()
     {
         await StartAsync();
-        var owner = Owner();
+        var owner = FindOwner();
 
-        var answers = await AskWhileAsync(async () =>
+        var replies = await PingDuringAsync(async () =>
         {
             Cluster.Network.PowerOff(owner);
-            await Eventually.HoldsAsync("another owner", Limit, () => Owner() is not 0 and var next && next != owner);
+            await Eventually.HoldsAsync("another owner", WaitTimeout, () => FindOwner() is not 0 and var next && next != owner);
         });
 
-        OneAfterTheOther(answers, 2);
+        AssertOwnersDoNotOverlap(replies, 2);
     }
 
     [RootFact]
-    public async Task A_machine_that_is_cut_off_from_the_others_falls_silent_before_the_next_one_answers()
+    public async Task Partitioned_node_stops_serving_the_virtual_IP_before_the_new_owner_starts()
     {
         await StartAsync();
-        var owner = Owner();
+        var owner = FindOwner();
         int[] others = [.. Enumerable.Range(1, 3).Where(node => node != owner)];
 
-        var answers = await AskWhileAsync(async () =>
+        var replies = await PingDuringAsync(async () =>
         {
-            Cluster.Network.Split([owner], others);   // The pinging host still reaches both partitions.
-            await Eventually.HoldsAsync("another owner", Limit, () => others.Any(Has));
+            Cluster.Network.Partition([owner], others);   // The pinging host still reaches both partitions.
+            await Eventually.HoldsAsync("another owner", WaitTimeout, () => others.Any(HasVirtualIp));
             Cluster.Network.Heal();
-            await Cluster.OneViewAsync(Limit);
+            await Cluster.WaitForViewAsync(WaitTimeout);
         });
 
-        OneAfterTheOther(answers, 2);
+        AssertOwnersDoNotOverlap(replies, 2);
     }
 
     private async Task StartAsync()
     {
-        await StartAsync(new ClusterPlan { Strangers = 1, MoreConfiguration = $"resources:\n  - {{ name: web-ip, type: ip, address: {Address}/24 }}\n" });
-        await Eventually.HoldsAsync("an owner", Limit, () => Owner() != 0);
+        await StartAsync(new ClusterPlan { ExternalHosts = 1, ExtraConfiguration = $"resources:\n  - {{ name: web-ip, type: ip, address: {Address}/24 }}\n" });
+        await Eventually.HoldsAsync("an owner", WaitTimeout, () => FindOwner() != 0);
     }
 
-    private int Owner() => Enumerable.Range(1, Cluster.Plan.Nodes).FirstOrDefault(Has);
+    private int FindOwner() => Enumerable.Range(1, Cluster.Plan.Nodes).FirstOrDefault(HasVirtualIp);
 
-    private bool Has(int host) => Cluster.Network.HasAddress(host, Address) && Cluster.Node(host).IsRunning;
+    private bool HasVirtualIp(int host) => Cluster.Network.HasAddress(host, Address) && Cluster.Node(host).IsRunning;
 
     /// <summary>Pings the virtual IP while a fault is injected. Returns the time and the source MAC address of each reply.</summary>
-    private async Task<IReadOnlyList<(double At, string Card)>> AskWhileAsync(Func<Task> happens)
+    private async Task<IReadOnlyList<(double At, string Card)>> PingDuringAsync(Func<Task> injectFault)
     {
         var file = Path.Combine(Cluster.Folder, "answers.pcap");
         await using (await PacketCapture.StartAsync(Cluster.Network, 0, file))
         {
-            using var socket = Cluster.Network.OpenSocket(VirtualNetwork.StrangerFirst, SocketType.Raw, ProtocolType.Icmp);
-            using var over = new CancellationTokenSource();
-            var asking = AskAsync(socket, over.Token);
-            await AnsweredAsync(socket);
-            await happens();
-            await AnsweredAsync(socket);
-            await over.CancelAsync();
-            await asking;
+            using var socket = Cluster.Network.OpenSocket(VirtualNetwork.FirstExternalHost, SocketType.Raw, ProtocolType.Icmp);
+            using var stop = new CancellationTokenSource();
+            var pinging = PingAsync(socket, stop.Token);
+            await WaitForReplyAsync(socket);
+            await injectFault();
+            await WaitForReplyAsync(socket);
+            await stop.CancelAsync();
+            await pinging;
         }
 
         var lines = Command.Run("tcpdump", "-r", file, "-e", "-n", "-tt", $"icmp[icmptype] == icmp-echoreply and src host {Address}").Split('\n', StringSplitOptions.RemoveEmptyEntries);
@@ -78,7 +78,7 @@ public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
     }
 
     /// <summary>Sends an echo request every ten milliseconds.</summary>
-    private static async Task AskAsync(Socket socket, CancellationToken cancellationToken)
+    private static async Task PingAsync(Socket socket, CancellationToken cancellationToken)
     {
         const ushort EchoRequest = 0x0800;
         var packet = new byte[8];
@@ -94,14 +94,14 @@ public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
     }
 
     /// <summary>Discards pending replies and waits for a new echo reply.</summary>
-    private static async Task AnsweredAsync(Socket socket)
+    private static async Task WaitForReplyAsync(Socket socket)
     {
-        while (socket.Available > 0) IsAnswer(socket);
-        await Eventually.HoldsAsync("an echo reply", Limit, () => socket.Available > 0 && IsAnswer(socket));
+        while (socket.Available > 0) ReceiveIsEchoReply(socket);
+        await Eventually.HoldsAsync("an echo reply", WaitTimeout, () => socket.Available > 0 && ReceiveIsEchoReply(socket));
     }
 
     /// <summary>Receives one ICMP message and returns true if it is an echo reply. The local kernel also sends ICMP messages while no node has the address.</summary>
-    private static bool IsAnswer(Socket socket)
+    private static bool ReceiveIsEchoReply(Socket socket)
     {
         const int EchoReply = 0, HeaderWords = 0x0F;
         var message = new byte[2048];
@@ -110,11 +110,11 @@ public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
         return length > header && message[header] == EchoReply;
     }
 
-    private void OneAfterTheOther(IReadOnlyList<(double At, string Card)> answers, int owners)
+    private void AssertOwnersDoNotOverlap(IReadOnlyList<(double At, string Card)> replies, int owners)
     {
-        var changes = answers.Zip(answers.Skip(1)).Where(pair => pair.First.Card != pair.Second.Card).ToList();
+        var changes = replies.Zip(replies.Skip(1)).Where(pair => pair.First.Card != pair.Second.Card).ToList();
         foreach (var (last, first) in changes) Output.WriteLine($"downtime of {(first.At - last.At) * 1000:F0} ms between {last.Card} and {first.Card}");
-        Assert.Equal(owners, answers.Select(answer => answer.Card).Distinct().Count());
+        Assert.Equal(owners, replies.Select(reply => reply.Card).Distinct().Count());
         Assert.Equal(owners - 1, changes.Count);   // No previous owner replied after its successor had started.
     }
 }

@@ -12,7 +12,7 @@ public class FormationTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const int MessagesPerNode = 3334;
     private const int MessageBytesMax = 16 * 1024 * 1024;
-    private static readonly TimeSpan DeliveryLimit = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan DeliveryTimeout = TimeSpan.FromSeconds(30);
 
     [RootFact]
     public async Task Three_daemons_form_one_quorate_view_over_two_links()
@@ -30,7 +30,7 @@ public class FormationTests(ITestOutputHelper output) : ClusterTest(output)
     }
 
     [RootFact]
-    public async Task Ten_thousand_messages_from_all_nodes_arrive_everywhere_once_and_in_one_order()
+    public async Task Ten_thousand_messages_are_delivered_exactly_once_and_in_the_same_order_on_all_nodes()
     {
         await StartAsync();
         var recorders = await Cluster.RecordAsync([.. Cluster.Nodes]);
@@ -38,21 +38,21 @@ public class FormationTests(ITestOutputHelper output) : ClusterTest(output)
         var receipts = await Task.WhenAll(Cluster.Nodes.Select(node =>
             node.Api.SendAsync([.. Enumerable.Range(0, MessagesPerNode).Select(number => Encoding.ASCII.GetBytes($"{node.Name} {number}"))])));
         var wanted = MessagesPerNode * Cluster.Nodes.Count;
-        await Eventually.HoldsAsync($"{wanted} messages at each node", DeliveryLimit, () => recorders.All(recorder => recorder.MessageCount >= wanted),
+        await Eventually.HoldsAsync($"{wanted} messages at each node", DeliveryTimeout, () => recorders.All(recorder => recorder.MessageCount >= wanted),
             () => string.Join(", ", recorders.Select(recorder => recorder.MessageCount)));
 
         Assert.All(receipts.SelectMany(all => all), receipt => Assert.Equal("", receipt.Failure));
         foreach (var recorder in recorders)
         {
-            Assert.Equal(Places(recorders[0]), Places(recorder));
-            Assert.Equal(wanted, Places(recorder).Distinct().Count());
+            Assert.Equal(LogPositions(recorders[0]), LogPositions(recorder));
+            Assert.Equal(wanted, LogPositions(recorder).Distinct().Count());
         }
 
-        HistoryAssert.Holds(recorders);
+        HistoryAssert.InvariantsHold(recorders);
     }
 
     [RootFact]
-    public async Task A_message_above_the_limit_is_refused_definitely_and_the_largest_one_arrives()
+    public async Task Oversized_message_is_rejected_and_a_message_of_maximum_size_is_delivered()
     {
         await StartAsync();
         var recorders = await Cluster.RecordAsync([.. Cluster.Nodes]);
@@ -66,10 +66,10 @@ public class FormationTests(ITestOutputHelper output) : ClusterTest(output)
 
         Assert.Equal("", Assert.Single(largest).Failure);
         Assert.True(error is null or RpcException { StatusCode: StatusCode.ResourceExhausted or StatusCode.InvalidArgument or StatusCode.OutOfRange }, $"{error}");
-        await Eventually.HoldsAsync("the largest message at each node", DeliveryLimit, () => recorders.All(recorder => recorder.MessageCount == 1));
+        await Eventually.HoldsAsync("the largest message at each node", DeliveryTimeout, () => recorders.All(recorder => recorder.MessageCount == 1));
         Assert.All(recorders, recorder => Assert.Equal((uint)MessageBytesMax, recorder.Messages[0].Event.Message.Size));
     }
 
-    private static List<(string, ulong, uint, uint, ulong)> Places(RingRecorder recorder) =>
+    private static List<(string, ulong, uint, uint, ulong)> LogPositions(RingRecorder recorder) =>
         [.. recorder.Messages.Select(item => (item.RingId, item.Event.Message.Seq, item.Event.Message.Index, item.Event.Message.Sender, item.Event.Message.Counter))];
 }

@@ -14,35 +14,35 @@ public class GroupWatchTests(ITestOutputHelper output) : ClusterTest(output)
     private const int Messages = 40_000;
 
     private const int FewMessages = 100;
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [Trait("Depth", "system")]
     [RootFact]
-    public async Task A_watch_that_is_stopped_is_cut_off_and_after_its_position_nothing_is_missing_or_twice()
+    public async Task Stalled_watch_is_disconnected_and_resumes_without_gaps_or_duplicates()
     {
         await StartAsync(new ClusterPlan { Nodes = 2 });
-        using var stopped = new Mbr(Node(1), "group", "watch", "g", "--json");
-        await Eventually.HoldsAsync("the initial member list of the watch", Limit, () => stopped.Lines.Count == 1);
+        using var stopped = new MbrProcess(Node(1), "group", "watch", "g", "--json");
+        await Eventually.HoldsAsync("the initial member list of the watch", WaitTimeout, () => stopped.Lines.Count == 1);
         stopped.Signal("STOP");
 
         var sent = Send(2, Messages);
-        await Eventually.HoldsAsync("the daemon disconnects the watch", Limit, () => Node(1).Daemon.Lines.Any(line => line.Text.Contains("its watch of group g", StringComparison.Ordinal)));
+        await Eventually.HoldsAsync("the daemon disconnects the watch", WaitTimeout, () => Node(1).Daemon.Lines.Any(line => line.Text.Contains("its watch of group g", StringComparison.Ordinal)));
         sent.AddRange(Send(2, FewMessages));
         stopped.Signal("CONT");
-        Assert.Equal(1, await stopped.ExitAsync(Limit));
+        Assert.Equal(1, await stopped.ExitAsync(WaitTimeout));
         var before = stopped.Lines;
-        var cut = JsonDocument.Parse(before[^1]).RootElement;
-        Assert.Equal("cut", cut.GetProperty("event").GetString());
+        var disconnectEvent = JsonDocument.Parse(before[^1]).RootElement;
+        Assert.Equal("cut", disconnectEvent.GetProperty("event").GetString());
         Output.WriteLine($"{before.Count} lines before the disconnect, {before[^1]}");
 
-        var resume = cut.GetProperty("resume").GetUInt64().ToString(CultureInfo.InvariantCulture);
-        using var again = new Mbr(Node(1), "group", "watch", "g", "--json", "--after", resume, "--boot", cut.GetProperty("boot").GetString()!);   // The values are passed on exactly as the disconnect event reported them.
-        await Eventually.HoldsAsync("the leave event of the last sender", Limit, () => Changes(before[1..^1].Concat(again.Lines)).Count == 4);
-        var lines = before[1..^1].Concat(again.Lines).ToList();
+        var resume = disconnectEvent.GetProperty("resume").GetUInt64().ToString(CultureInfo.InvariantCulture);
+        using var resumed = new MbrProcess(Node(1), "group", "watch", "g", "--json", "--after", resume, "--boot", disconnectEvent.GetProperty("boot").GetString()!);   // The values are passed on exactly as the disconnect event reported them.
+        await Eventually.HoldsAsync("the leave event of the last sender", WaitTimeout, () => MembershipChanges(before[1..^1].Concat(resumed.Lines)).Count == 4);
+        var lines = before[1..^1].Concat(resumed.Lines).ToList();
 
         Assert.InRange(before.Count, 2, Messages);
-        Assert.Equal(sent, lines.Where(line => Event(line) == "message").Select(line => JsonDocument.Parse(line).RootElement.GetProperty("counter").GetUInt64()));
-        Assert.Equal(["join", "leave", "join", "leave"], Changes(lines));
+        Assert.Equal(sent, lines.Where(line => EventType(line) == "message").Select(line => JsonDocument.Parse(line).RootElement.GetProperty("counter").GetUInt64()));
+        Assert.Equal(["join", "leave", "join", "leave"], MembershipChanges(lines));
     }
 
     // Sends messages through a node and returns the message counters from its receipts.
@@ -51,18 +51,18 @@ public class GroupWatchTests(ITestOutputHelper output) : ClusterTest(output)
             .Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonDocument.Parse(line).RootElement)
             .Where(line => line.GetProperty("event").GetString() == "sent").Select(line => line.GetProperty("counter").GetUInt64())];
 
-    private static List<string> Changes(IEnumerable<string> lines) =>
-        [.. lines.Where(line => Event(line) == "membership").Select(line => JsonDocument.Parse(line).RootElement.GetProperty("reason").GetString() ?? "")];
+    private static List<string> MembershipChanges(IEnumerable<string> lines) =>
+        [.. lines.Where(line => EventType(line) == "membership").Select(line => JsonDocument.Parse(line).RootElement.GetProperty("reason").GetString() ?? "")];
 
-    private static string? Event(string line) => JsonDocument.Parse(line).RootElement.GetProperty("event").GetString();
+    private static string? EventType(string line) => JsonDocument.Parse(line).RootElement.GetProperty("event").GetString();
 
     /// <summary>A long-running <c>mbr</c> process whose output lines are collected.</summary>
-    private sealed class Mbr : IDisposable
+    private sealed class MbrProcess : IDisposable
     {
         private readonly Process _process;
         private readonly List<string> _lines = [];
 
-        public Mbr(ClusterNode node, params string[] arguments)
+        public MbrProcess(ClusterNode node, params string[] arguments)
         {
             var start = new ProcessStartInfo(DaemonProgram.Cli, [.. arguments, "--socket", node.SocketPath]) { RedirectStandardOutput = true };
             _process = Process.Start(start) ?? throw new InvalidOperationException("cannot start mbr");

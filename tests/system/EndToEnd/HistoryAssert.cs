@@ -7,7 +7,7 @@ namespace Membership.EndToEnd;
 public static class HistoryAssert
 {
     /// <summary>Asserts that the recordings are not empty and satisfy all ring invariants (docs/protocol/invariants.md).</summary>
-    public static void Holds(IReadOnlyList<RingRecorder> recorders)
+    public static void InvariantsHold(IReadOnlyList<RingRecorder> recorders)
     {
         Assert.All(recorders, recorder => Assert.NotEmpty(recorder.Views));
         Assert.Empty(RecordedHistory.Check(recorders).Select(violation => violation.ToString()));
@@ -18,7 +18,7 @@ public static class HistoryAssert
     {
         foreach (var recorder in recorders)
         {
-            Assert.Null(recorder.Ended);
+            Assert.Null(recorder.EndReason);
             Assert.True(recorder.Views.Count == 1, $"node {recorder.Node} went through {string.Join(" -> ", recorder.Views.Select(view => view.Id))}");
         }
     }

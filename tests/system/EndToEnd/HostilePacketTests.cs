@@ -10,110 +10,110 @@ namespace Membership.EndToEnd;
 /// <summary>Tests an attacker on the network who lacks the cluster key and sends arbitrary packets with any source address.</summary>
 public class HostilePacketTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private const int ShotsPerSecond = 20_000;
+    private const int PacketsPerSecond = 20_000;
     private const int LogLinesPerSecondMax = 10;
     private const int Seed = 11;
-    private static readonly TimeSpan Attack = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan AttackDuration = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan RecordingLength = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan RestartLimit = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan RestartTimeout = TimeSpan.FromSeconds(8);
 
     /// <summary>The minimum share of hostile packets that the daemons must count. The kernel may drop some before a daemon reads them.</summary>
     private const double CountedShareMin = 0.5;
 
     [RootFact]
-    public async Task Garbage_of_all_lengths_is_counted_and_nothing_else_happens()
+    public async Task Random_packets_of_any_length_are_counted_and_do_not_disturb_the_cluster()
     {
-        await StartAsync(new ClusterPlan { Strangers = 1 });
+        await StartAsync(new ClusterPlan { ExternalHosts = 1 });
         var random = new Random(Seed);
-        var buffer = new byte[PacketGun.PayloadBytesMax];
+        var buffer = new byte[PacketInjector.PayloadBytesMax];
 
-        await AttackAsync((gun, shot) =>
+        await AttackAsync((injector, packetNumber) =>
         {
             var payload = buffer.AsSpan(0, random.Next(buffer.Length));
             random.NextBytes(payload);
-            gun.Fire(shot % 2 == 0 ? Link(VirtualNetwork.StrangerFirst) : Link(2), Link(1), payload);
+            injector.Send(packetNumber % 2 == 0 ? EndpointOf(VirtualNetwork.FirstExternalHost) : EndpointOf(2), EndpointOf(1), payload);
         });
     }
 
     [Trait("Depth", "system")]
     [RootFact("tcpdump")]
-    public async Task Own_traffic_sent_again_or_cut_short_or_spoiled_is_counted_and_nothing_else_happens()
+    public async Task Replayed_truncated_or_corrupted_packets_are_counted_and_do_not_disturb_the_cluster()
     {
-        await StartAsync(new ClusterPlan { Strangers = 1 });
+        await StartAsync(new ClusterPlan { ExternalHosts = 1 });
         var recording = await RecordTrafficAsync();
         var random = new Random(Seed);
 
-        await AttackAsync((gun, shot) =>
+        await AttackAsync((injector, packetNumber) =>
         {
-            var datagram = recording[(int)(shot % recording.Count)];
+            var datagram = recording[(int)(packetNumber % recording.Count)];
             var payload = datagram.Payload;
-            if (shot % 3 == 1) payload = payload[..random.Next(payload.Length)];
-            if (shot % 3 == 2)
+            if (packetNumber % 3 == 1) payload = payload[..random.Next(payload.Length)];
+            if (packetNumber % 3 == 2)
             {
                 payload = [.. payload];
                 payload[random.Next(payload.Length)] ^= (byte)random.Next(1, 256);
             }
 
-            gun.Fire(shot % 2 == 0 ? datagram.From : Link(VirtualNetwork.StrangerFirst), datagram.To, payload);
+            injector.Send(packetNumber % 2 == 0 ? datagram.From : EndpointOf(VirtualNetwork.FirstExternalHost), datagram.To, payload);
         }, "replay", "bad_tag");
     }
 
     [Trait("Depth", "system")]
     [RootFact("tcpdump")]
-    public async Task Traffic_recorded_before_all_daemons_were_restarted_is_void_afterwards()
+    public async Task Packets_captured_before_a_full_cluster_restart_are_rejected_as_stale()
     {
-        await StartAsync(new ClusterPlan { Strangers = 1 });
+        await StartAsync(new ClusterPlan { ExternalHosts = 1 });
         var recording = await RecordTrafficAsync();
         foreach (var node in Cluster.Nodes) node.Daemon.Kill();
-        foreach (var node in Cluster.Nodes) await node.Daemon.ExitAsync(RestartLimit);
+        foreach (var node in Cluster.Nodes) await node.Daemon.WaitForExitAsync(RestartTimeout);
         foreach (var node in Cluster.Nodes) node.Start();
-        await Cluster.OneViewAsync(RestartLimit);
+        await Cluster.WaitForViewAsync(RestartTimeout);
 
-        await AttackAsync((gun, shot) =>
+        await AttackAsync((injector, packetNumber) =>
         {
-            var datagram = recording[(int)(shot % recording.Count)];
-            gun.Fire(datagram.From, datagram.To, datagram.Payload);
+            var datagram = recording[(int)(packetNumber % recording.Count)];
+            injector.Send(datagram.From, datagram.To, datagram.Payload);
         }, "stale_session");
     }
 
     [RootFact]
-    public async Task A_daemon_with_another_key_stays_outside_and_the_others_stay_together()
+    public async Task Daemon_with_a_different_key_cannot_join_and_causes_no_view_change()
     {
         Prepare();
         foreach (var node in NodesOf(1, 2)) node.Start();
-        await Cluster.OneViewAsync(NamespaceCluster.FormationLimit, NodesOf(1, 2));
+        await Cluster.WaitForViewAsync(NamespaceCluster.FormationTimeout, NodesOf(1, 2));
         var recorders = await Cluster.RecordAsync(NodesOf(1, 2));
 
         Cluster.WriteKey(RandomNumberGenerator.GetBytes(32));
         Node(3).Start();
-        await Cluster.OneViewAsync(RestartLimit, Node(3));
-        await Eventually.HoldsAsync("node 1 rejects the packets of node 3", RestartLimit, async () =>
+        await Cluster.WaitForViewAsync(RestartTimeout, Node(3));
+        await Eventually.HoldsAsync("node 1 rejects the packets of node 3", RestartTimeout, async () =>
             (await Node(1).Api.GetStatusAsync()).Dropped.GetValueOrDefault("bad_tag") > 10);
 
         HistoryAssert.NoViewChange(recorders);
     }
 
     /// <summary>Sends hostile packets while the ring is under load, then asserts that they were counted and did no harm.</summary>
-    private async Task AttackAsync(Action<PacketGun, long> shot, params string[] reasons)
+    private async Task AttackAsync(Action<PacketInjector, long> sendPacket, params string[] reasons)
     {
         var recorders = await Cluster.RecordAsync([.. Cluster.Nodes]);
         var before = await Task.WhenAll(Cluster.Nodes.Select(node => node.Api.GetStatusAsync()));
         var linesBefore = Cluster.Nodes.Select(node => node.Daemon.Lines.Count).ToArray();
         await using var load = new RingLoad(Node(2), perSecond: 300, sizeBytes: 300);
-        using var gun = new PacketGun(Cluster.Network, VirtualNetwork.StrangerFirst);
+        using var injector = new PacketInjector(Cluster.Network, VirtualNetwork.FirstExternalHost);
 
-        var reached = await PacketGun.AtRateAsync(ShotsPerSecond, Attack, number => shot(gun, number));
+        var achievedRate = await PacketInjector.RunAtRateAsync(PacketsPerSecond, AttackDuration, number => sendPacket(injector, number));
         await load.StopAsync();
         var after = await Task.WhenAll(Cluster.Nodes.Select(node => node.Api.GetStatusAsync()));
 
-        Output.WriteLine($"{reached:0} packets/s; node 1 dropped {string.Join(", ", after[0].Dropped)}");
+        Output.WriteLine($"{achievedRate:0} packets/s; node 1 dropped {string.Join(", ", after[0].Dropped)}");
         HistoryAssert.NoViewChange(recorders);
-        Assert.Equal((load.Sent, 0, null), (load.Delivered, load.Refused, load.Broken));
-        HistoryAssert.Holds(recorders);
-        Assert.True(Total(after) - Total(before) >= gun.Sent * CountedShareMin, $"{Total(after) - Total(before)} of {gun.Sent} counted");
+        Assert.Equal((load.Sent, 0, null), (load.Delivered, load.Rejected, load.Error));
+        HistoryAssert.InvariantsHold(recorders);
+        Assert.True(TotalDropped(after) - TotalDropped(before) >= injector.Sent * CountedShareMin, $"{TotalDropped(after) - TotalDropped(before)} of {injector.Sent} counted");
         Assert.All(reasons, reason => Assert.True(after.Sum(status => status.Dropped.GetValueOrDefault(reason)) > before.Sum(status => status.Dropped.GetValueOrDefault(reason)), reason));
         for (var i = 0; i < Cluster.Nodes.Count; i++)
-            Assert.InRange(Cluster.Nodes[i].Daemon.Lines.Count - linesBefore[i], 0, (int)(LogLinesPerSecondMax * Attack.TotalSeconds));
+            Assert.InRange(Cluster.Nodes[i].Daemon.Lines.Count - linesBefore[i], 0, (int)(LogLinesPerSecondMax * AttackDuration.TotalSeconds));
     }
 
     /// <summary>Captures the packets that the daemons exchange under load.</summary>
@@ -121,13 +121,13 @@ public class HostilePacketTests(ITestOutputHelper output) : ClusterTest(output)
     {
         await using var capture = await PacketCapture.StartAsync(Cluster.Network, link: 0, Path.Combine(Cluster.Folder, "capture"));
         await using (var load = new RingLoad(Node(1), perSecond: 300, sizeBytes: 300)) await Task.Delay(RecordingLength);
-        var recording = PacketCapture.Datagrams(await capture.StopAsync())
-            .Where(datagram => datagram.To.Port == Cluster.Plan.Port && datagram.Payload.Length is > 0 and <= PacketGun.PayloadBytesMax).ToArray();
+        var recording = PacketCapture.ParseDatagrams(await capture.StopAsync())
+            .Where(datagram => datagram.To.Port == Cluster.Plan.Port && datagram.Payload.Length is > 0 and <= PacketInjector.PayloadBytesMax).ToArray();
         Assert.True(recording.Length > 500, $"only {recording.Length} datagrams recorded");
         return recording;
     }
 
-    private static long Total(IEnumerable<GetStatusResponse> statuses) => statuses.Sum(status => status.Dropped.Values.Sum());
+    private static long TotalDropped(IEnumerable<GetStatusResponse> statuses) => statuses.Sum(status => status.Dropped.Values.Sum());
 
-    private IPEndPoint Link(int host) => new(VirtualNetwork.Address(host), Cluster.Plan.Port);
+    private IPEndPoint EndpointOf(int host) => new(VirtualNetwork.Address(host), Cluster.Plan.Port);
 }

@@ -10,72 +10,72 @@ namespace Membership.EndToEnd;
 [Trait("Depth", "system")]
 public sealed class IncidentTests
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     [Fact]
-    public async Task The_history_names_the_cause_of_each_and_still_does_after_all_nodes_were_restarted()
+    public async Task History_records_the_cause_of_each_incident_and_survives_a_restart_of_all_nodes()
     {
         const string Web = "  - { name: web, type: process, command: [/usr/bin/sh, -c, \"echo $$ >/tmp/PID; exec sleep 100000\"], prefer: [n1] }\n";
         var pid = $"membership-incidents-{Environment.ProcessId}";
         await using var cluster = new LoopbackCluster(3, $"resources:\n{Web.Replace("PID", pid, StringComparison.Ordinal)}");
         await cluster.StartAllAsync();
-        await ToldAsync(cluster, "web is running on n1", "node n1 is the first of those it prefers");
+        await WaitForEventAsync(cluster, "web is running on n1", "node n1 is the first of those it prefers");
 
         using (var web = Process.GetProcessById(int.Parse(await File.ReadAllTextAsync($"/tmp/{pid}"), CultureInfo.InvariantCulture))) web.Kill();
-        await ToldAsync(cluster, "web is running on n1", "it failed on n1: ");
+        await WaitForEventAsync(cluster, "web is running on n1", "it failed on n1: ");
 
         Mbr(cluster, "node", "standby", "n1");
-        await ToldAsync(cluster, "web is running on n", "n1 is in standby");
+        await WaitForEventAsync(cluster, "web is running on n", "n1 is in standby");
         Mbr(cluster, "node", "online", "n1");
         Mbr(cluster, "resource", "move", "web", "n1");
-        await ToldAsync(cluster, "web is running on n1, moved from n", "an operator moved it to node n1");
+        await WaitForEventAsync(cluster, "web is running on n1, moved from n", "an operator moved it to node n1");
         Mbr(cluster, "resource", "stop", "web");
-        await ToldAsync(cluster, "web is stopped", "an operator stopped it");
+        await WaitForEventAsync(cluster, "web is stopped", "an operator stopped it");
         Mbr(cluster, "resource", "start", "web");
 
-        cluster.Configure([1, 2, 3], votesOfFirst: 2);
+        cluster.Configure([1, 2, 3], firstNodeVotes: 2);
         Mbr(cluster, "config", "reload");
-        await ToldAsync(cluster, "configuration changed: ", "nodes.n1.votes: 1 -> 2");
+        await WaitForEventAsync(cluster, "configuration changed: ", "nodes.n1.votes: 1 -> 2");
         cluster.Configure(1, 2, 3);
         Mbr(cluster, "config", "reload");
 
         using (var holder = Process.Start(DaemonProgram.Cli, ["lock", "run", "orders", "--socket", cluster.Socket(1), "--", "sleep", "100000"]))
         {
-            await Eventually.HoldsAsync("a held lock", Limit, () => Mbr(cluster, "lock", "list", "--json").Contains("\"orders\"", StringComparison.Ordinal));
+            await Eventually.HoldsAsync("a held lock", WaitTimeout, () => Mbr(cluster, "lock", "list", "--json").Contains("\"orders\"", StringComparison.Ordinal));
             cluster.Kill(1);
-            await holder.WaitForExitAsync().WaitAsync(Limit);
+            await holder.WaitForExitAsync().WaitAsync(WaitTimeout);
         }
 
         var lost = DateTimeOffset.Now;
-        await ToldAsync(cluster, "web is running on n", "n1 is lost");
-        await ToldAsync(cluster, "locks held by clients on n1 were released: orders", "n1 is lost");
+        await WaitForEventAsync(cluster, "web is running on n", "n1 is lost");
+        await WaitForEventAsync(cluster, "locks held by clients on n1 were released: orders", "n1 is lost");
         cluster.Start(1);
-        await cluster.FormAsync();
-        await ToldAsync(cluster, "n1 has joined the cluster", "");
+        await cluster.WaitForQuorateViewAsync();
+        await WaitForEventAsync(cluster, "n1 has joined the cluster", "");
 
         cluster.Kill(1);
         cluster.Kill(3);
-        await ToldAsync(cluster, "n2 has no quorum and cannot run resources", "1 of 3 votes, need 2");
+        await WaitForEventAsync(cluster, "n2 has no quorum and cannot run resources", "1 of 3 votes, need 2");
 
-        var before = Events(cluster);
+        var before = ReadHistory(cluster);
         cluster.Kill(2);
         await cluster.StartAllAsync();
-        await ToldAsync(cluster, "the daemon on n2 started", "this node has recorded no events since");
-        Assert.Subset(Events(cluster).ToHashSet(), before.ToHashSet());
+        await WaitForEventAsync(cluster, "the daemon on n2 started", "this node has recorded no events since");
+        Assert.Subset(ReadHistory(cluster).ToHashSet(), before.ToHashSet());
         var why = Mbr(cluster, "why", "web", "--at", (lost + TimeSpan.FromSeconds(2)).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture));
         Assert.Contains("n1 is lost", why, StringComparison.Ordinal);
         File.Delete($"/tmp/{pid}");
     }
 
-    private static Task ToldAsync(LoopbackCluster cluster, string text, string reason) => Eventually.HoldsAsync(
-        $"\"{text}\" because of \"{reason}\"", Limit, () => Events(cluster).Any(happened => happened.Text.StartsWith(text, StringComparison.Ordinal) && happened.Reason.Contains(reason, StringComparison.Ordinal)), () => string.Join('\n', Events(cluster)));
+    private static Task WaitForEventAsync(LoopbackCluster cluster, string text, string reason) => Eventually.HoldsAsync(
+        $"\"{text}\" because of \"{reason}\"", WaitTimeout, () => ReadHistory(cluster).Any(historyEvent => historyEvent.Text.StartsWith(text, StringComparison.Ordinal) && historyEvent.Reason.Contains(reason, StringComparison.Ordinal)), () => string.Join('\n', ReadHistory(cluster)));
 
-    private static List<(string At, string Text, string Reason)> Events(LoopbackCluster cluster)
+    private static List<(string At, string Text, string Reason)> ReadHistory(LoopbackCluster cluster)
     {
         using var history = JsonDocument.Parse(Mbr(cluster, "history", "--last", "1000", "--json"));
-        return [.. history.RootElement.GetProperty("events").EnumerateArray().Select(static happened => (happened.GetProperty("at").GetString()!, happened.GetProperty("text").GetString()!, happened.GetProperty("reason").GetString()!))];   // Every event has these properties.
+        return [.. history.RootElement.GetProperty("events").EnumerateArray().Select(static historyEvent => (historyEvent.GetProperty("at").GetString()!, historyEvent.GetProperty("text").GetString()!, historyEvent.GetProperty("reason").GetString()!))];   // Every event has these properties.
     }
 
     /// <summary>Runs <c>mbr</c> against n2 and returns its output.</summary>
-    private static string Mbr(LoopbackCluster cluster, params string[] words) => Command.Run(DaemonProgram.Cli, [.. words, "--socket", cluster.Socket(2)]);
+    private static string Mbr(LoopbackCluster cluster, params string[] arguments) => Command.Run(DaemonProgram.Cli, [.. arguments, "--socket", cluster.Socket(2)]);
 }

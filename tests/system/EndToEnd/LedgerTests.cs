@@ -10,33 +10,33 @@ namespace Membership.EndToEnd;
 public class LedgerTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const int Nodes = 5;
-    private static readonly TimeSpan FaultsFor = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
-    private readonly List<LedgerProgram> _programs = [];
+    private static readonly TimeSpan FaultDuration = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+    private readonly List<LedgerProcess> _clients = [];
 
     [Trait("Depth", "system")]
     [RootFact]
-    public async Task A_ledger_has_every_acknowledged_entry_once_after_a_minute_of_random_faults()
+    public async Task Ledger_contains_every_acknowledged_entry_exactly_once_after_a_minute_of_random_faults()
     {
         await StartAsync(new ClusterPlan { Nodes = Nodes });
         var file = Path.Combine(Cluster.Folder, "ledger");
-        for (var number = 0; number < 20; number++) _programs.Add(new LedgerProgram(Node((number % Nodes) + 1).SocketPath, file));
+        for (var number = 0; number < 20; number++) _clients.Add(new LedgerProcess(Node((number % Nodes) + 1).SocketPath, file));
         var seed = Random.Shared.Next();
         Output.WriteLine($"random seed for faults: {seed}");
         var random = new Random(seed);
 
-        var longest = _programs[^1].FreezeAsync(FaultsFor / 2);
-        for (var began = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(began) < FaultsFor;) await Task.WhenAll(FailNodeAsync(random), FailProgramAsync(random));
-        await longest;
-        await Cluster.OneViewAsync(Limit);
-        foreach (var program in _programs.Where(static program => program.HasEnded)) program.Restart();
-        var before = Read(file).Count;
-        await Eventually.HoldsAsync("twenty more entries after all nodes are back", Limit, () => Read(file).Count >= before + 20);
+        var longFreeze = _clients[^1].FreezeAsync(FaultDuration / 2);
+        for (var began = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(began) < FaultDuration;) await Task.WhenAll(FailNodeAsync(random), FailClientAsync(random));
+        await longFreeze;
+        await Cluster.WaitForViewAsync(WaitTimeout);
+        foreach (var client in _clients.Where(static client => client.HasExited)) client.Restart();
+        var before = ReadLedger(file).Count;
+        await Eventually.HoldsAsync("twenty more entries after all nodes are back", WaitTimeout, () => ReadLedger(file).Count >= before + 20);
 
-        List<LedgerProgram> programs = [.. _programs];
-        BeforeCluster();
-        var entries = Read(file);
-        var acknowledged = programs.SelectMany(static program => program.Acknowledged).Order().ToList();
+        List<LedgerProcess> clients = [.. _clients];
+        BeforeClusterDisposal();
+        var entries = ReadLedger(file);
+        var acknowledged = clients.SelectMany(static client => client.Acknowledged).Order().ToList();
         Output.WriteLine($"{entries.Count} entries, {acknowledged.Count} of them acknowledged");
         Assert.Equal(Enumerable.Range(1, entries.Count).Select(static balance => (long)balance), entries.Select(static entry => entry.Balance));
         Assert.Equal(entries.Select(static entry => entry.Token).Order(), entries.Select(static entry => entry.Token));
@@ -44,20 +44,20 @@ public class LedgerTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Subset(entries.Select(static entry => entry.Balance).ToHashSet(), acknowledged.ToHashSet());
     }
 
-    protected override void BeforeCluster()
+    protected override void BeforeClusterDisposal()
     {
-        foreach (var program in _programs) program.Dispose();
-        _programs.Clear();
+        foreach (var client in _clients) client.Dispose();
+        _clients.Clear();
     }
 
     private async Task FailNodeAsync(Random random)
     {
-        var (node, time) = (Node(random.Next(Nodes) + 1), Draw(random));
+        var (node, time) = (Node(random.Next(Nodes) + 1), RandomDelay(random));
         switch (random.Next(3))
         {
             case 0:
                 node.Daemon.Kill();
-                await node.Daemon.ExitAsync(Limit);
+                await node.Daemon.WaitForExitAsync(WaitTimeout);
                 await Task.Delay(time);
                 node.Start();
                 break;
@@ -69,25 +69,25 @@ public class LedgerTests(ITestOutputHelper output) : ClusterTest(output)
             default:
                 var others = Cluster.Nodes.Select(static one => one.Id).Where(id => id != node.Id).ToList();
                 var second = others[random.Next(others.Count)];
-                Cluster.Network.Split([node.Id, second], [.. others.Where(id => id != second)]);
+                Cluster.Network.Partition([node.Id, second], [.. others.Where(id => id != second)]);
                 await Task.Delay(time);
                 Cluster.Network.Heal();
                 break;
         }
 
-        await Task.Delay(Draw(random));
+        await Task.Delay(RandomDelay(random));
     }
 
-    private async Task FailProgramAsync(Random random)
+    private async Task FailClientAsync(Random random)
     {
-        var program = _programs[random.Next(_programs.Count)];
-        if (program.HasEnded || random.Next(2) == 0) program.Restart();
-        else await program.FreezeAsync(Draw(random));
+        var client = _clients[random.Next(_clients.Count)];
+        if (client.HasExited || random.Next(2) == 0) client.Restart();
+        else await client.FreezeAsync(RandomDelay(random));
     }
 
-    private static TimeSpan Draw(Random random) => TimeSpan.FromMilliseconds(random.Next(100, 2500));
+    private static TimeSpan RandomDelay(Random random) => TimeSpan.FromMilliseconds(random.Next(100, 2500));
 
-    private static List<(long Token, long Balance)> Read(string file)
+    private static List<(long Token, long Balance)> ReadLedger(string file)
     {
         var lines = Command.Run("cat", file).Split('\n')[..^1];   // cat takes no file lock. The text after the last newline may be a partial entry.
         return [.. lines.Select(static line => line.Split(' ')).Select(static words => (long.Parse(words[0], CultureInfo.InvariantCulture), long.Parse(words[1], CultureInfo.InvariantCulture)))];

@@ -10,10 +10,10 @@ public sealed partial class MovingTests(ITestOutputHelper output)
 {
     private const string Address = "10.0.0.100";
     private const UnixFileMode Executable = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>An init script in the style of the old heartbeat tutorials. It logs each start and stop of its service.</summary>
-    private const string Script = """
+    private const string InitScript = """
         #!/bin/sh
         name=$(basename "$0")
         now() { cut -d' ' -f1 /proc/uptime; }
@@ -26,7 +26,7 @@ public sealed partial class MovingTests(ITestOutputHelper output)
         """;
 
     /// <summary>A script that starts a witness on a third host and distributes the certificates to both nodes.</summary>
-    private const string WitnessSet = """
+    private const string WitnessSetupScript = """
         mkdir -p /etc/membership; cd /etc/membership
         mbr ca init --dir . && mbr ca issue witness --node --san 10.0.0.3 --dir .
         printf 'listen: "10.0.0.3:5403"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: any\n' >witness.yaml
@@ -38,111 +38,111 @@ public sealed partial class MovingTests(ITestOutputHelper output)
         setsid nohup membershipd --witness >>/var/lib/log 2>&1 </dev/null &
         """;
 
-    private const string Witness = "quorum: { mode: majority, witness: { address: \"10.0.0.3:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key, timeout: 1s } }";
+    private const string WitnessQuorumConfiguration = "quorum: { mode: majority, witness: { address: \"10.0.0.3:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key, timeout: 1s } }";
 
     [RootFact]
-    public async Task The_pair_of_the_oldest_tutorial_moves_as_written_and_outlives_its_machines_and_its_cable()
+    public async Task Classic_heartbeat_pair_migrates_as_documented_and_survives_host_and_link_failures()
     {
-        using var pair = new DocumentMachines(["clustnode1", "clustnode2"], output.WriteLine);
+        using var pair = new ManualHosts(["clustnode1", "clustnode2"], output.WriteLine);
         foreach (var machine in (string[])["clustnode1", "clustnode2"])
         {
-            pair.Write(machine, "/etc/init.d/httpd", Script, Executable);
+            pair.Write(machine, "/etc/init.d/httpd", InitScript, Executable);
             pair.Write(machine, "/etc/ha.d/authkeys", "auth 1\n1 crc\n");
         }
 
-        var blocks = DocumentMachines.Read("from-heartbeat.md");
+        var blocks = ManualHosts.ReadCodeBlocks("from-heartbeat.md");
         foreach (var block in blocks.Where(static block => block.Section != "The way back"))
-            await pair.DoAsync(block with { Text = block.Text.Replace("keepalive 2", "keepalive 200ms", StringComparison.Ordinal).Replace("deadtime 10", "deadtime 1", StringComparison.Ordinal).Replace("initdead 60", "initdead 3", StringComparison.Ordinal) });
-        await ServesAsync(pair, "clustnode1", "clustnode2");
+            await pair.RunBlockAsync(block with { Text = block.Text.Replace("keepalive 2", "keepalive 200ms", StringComparison.Ordinal).Replace("deadtime 10", "deadtime 1", StringComparison.Ordinal).Replace("initdead 60", "initdead 3", StringComparison.Ordinal) });
+        await WaitForSoleOwnerAsync(pair, "clustnode1", "clustnode2");
 
-        Off(pair, "clustnode1", "httpd");
-        await ServesAsync(pair, "clustnode2", "clustnode1");
+        PowerOff(pair, "clustnode1", "httpd");
+        await WaitForSoleOwnerAsync(pair, "clustnode2", "clustnode1");
         await pair.PowerOnAsync("clustnode1");
-        await ServesAsync(pair, "clustnode1", "clustnode2");   // auto_failback on
-        Off(pair, "clustnode1", "httpd");
-        Off(pair, "clustnode2", "httpd");
+        await WaitForSoleOwnerAsync(pair, "clustnode1", "clustnode2");   // auto_failback on
+        PowerOff(pair, "clustnode1", "httpd");
+        PowerOff(pair, "clustnode2", "httpd");
         await pair.PowerOnAsync("clustnode2");                 // A node that boots alone waits for initdead, then starts the service.
-        await ServesAsync(pair, "clustnode2", "clustnode1");
+        await WaitForSoleOwnerAsync(pair, "clustnode2", "clustnode1");
         await pair.PowerOnAsync("clustnode1");
-        await ServesAsync(pair, "clustnode1", "clustnode2");
-        OneOwner(pair, "httpd", "clustnode1", "clustnode2");
+        await WaitForSoleOwnerAsync(pair, "clustnode1", "clustnode2");
+        AssertSingleOwner(pair, "httpd", "clustnode1", "clustnode2");
 
-        pair.Cut();
-        await Eventually.HoldsAsync("both nodes run the service", Limit, () => Runs(pair, "httpd", "clustnode1") && Runs(pair, "httpd", "clustnode2"));
-        Assert.Contains("may run it too", await pair.TypeAsync("clustnode1", "mbr why httpd"), StringComparison.Ordinal);
-        pair.Cut(false);
-        await ServesAsync(pair, "clustnode1", "clustnode2");
+        pair.SetPartitioned();
+        await Eventually.HoldsAsync("both nodes run the service", WaitTimeout, () => IsRunning(pair, "httpd", "clustnode1") && IsRunning(pair, "httpd", "clustnode2"));
+        Assert.Contains("may run it too", await pair.RunAsync("clustnode1", "mbr why httpd"), StringComparison.Ordinal);
+        pair.SetPartitioned(false);
+        await WaitForSoleOwnerAsync(pair, "clustnode1", "clustnode2");
 
-        foreach (var block in blocks.Where(static block => block.Section == "The way back")) await pair.DoAsync(block);
-        Assert.False(Runs(pair, "httpd", "clustnode1") || Runs(pair, "httpd", "clustnode2"));
+        foreach (var block in blocks.Where(static block => block.Section == "The way back")) await pair.RunBlockAsync(block);
+        Assert.False(IsRunning(pair, "httpd", "clustnode1") || IsRunning(pair, "httpd", "clustnode2"));
         Assert.Equal(12, blocks.Count(static block => block.File is null));
     }
 
     [RootFact]
     [Trait("Depth", "system")]
-    public Task With_a_witness_each_service_of_a_pair_runs_once_whatever_fails() => Task.WhenAll(
-        Task.Run(() => OutliveAsync(new Group("node1", Address, "httpd"))),
-        Task.Run(() => OutliveAsync(new Group("node1", Address, "mysql"), new Group("node2", "10.0.0.101", "ldap", "cyrus"))));
+    public Task Migrated_pair_with_a_witness_never_runs_a_service_twice_during_failures() => Task.WhenAll(
+        Task.Run(() => TestFailuresWithWitnessAsync(new ResourceGroup("node1", Address, "httpd"))),
+        Task.Run(() => TestFailuresWithWitnessAsync(new ResourceGroup("node1", Address, "mysql"), new ResourceGroup("node2", "10.0.0.101", "ldap", "cyrus"))));
 
-    private async Task OutliveAsync(params Group[] groups)
+    private async Task TestFailuresWithWitnessAsync(params ResourceGroup[] groups)
     {
-        using var pair = new DocumentMachines(["node1", "node2", "witness"], output.WriteLine);
+        using var pair = new ManualHosts(["node1", "node2", "witness"], output.WriteLine);
         foreach (var machine in (string[])["node1", "node2"])
         {
-            foreach (var service in groups.SelectMany(static group => group.Services)) pair.Write(machine, $"/etc/init.d/{service}", Script, Executable);
+            foreach (var service in groups.SelectMany(static group => group.Services)) pair.Write(machine, $"/etc/init.d/{service}", InitScript, Executable);
             pair.Write(machine, "/etc/ha.d/authkeys", "auth 1\n1 crc\n");
             pair.Write(machine, "/etc/ha.d/ha.cf", "keepalive 200ms\ndeadtime 1\nucast eth0 10.0.0.1\nucast eth0 10.0.0.2\nnode node1 node2\nauto_failback on\n");
-            pair.Write(machine, "/etc/ha.d/haresources", string.Concat(groups.Select(static group => $"{group.Home} {group.Address} {string.Join(' ', group.Services)}\n")));
+            pair.Write(machine, "/etc/ha.d/haresources", string.Concat(groups.Select(static group => $"{group.PreferredNode} {group.Address} {string.Join(' ', group.Services)}\n")));
         }
 
-        await pair.TypeAsync("node1", $"mkdir -p /etc/membership; mbr config import /etc/ha.d --out /etc/membership; sed -i 's|^quorum:.*|{Witness}|; s/, split: serve-both//' /etc/membership/membership.yaml");
-        await pair.TypeAsync("node2", "mkdir -p /etc/membership");
-        await pair.TypeAsync("node1", "scp -p /etc/membership/membership.yaml /etc/membership/linux-ha.key node2:/etc/membership/");
-        await pair.TypeAsync("witness", WitnessSet);
-        foreach (var machine in (string[])["node1", "node2"]) await pair.TypeAsync(machine, "systemctl enable --now membershipd; ln -s $(command -v mbr) /usr/local/sbin/hb_standby; ln -s $(command -v mbr) /usr/local/sbin/hb_takeover");
-        bool IsAt(Group group, string owner) => group.Services.All(service => RunsAlone(pair, service, owner, Other(owner))) && pair.Has(owner, group.Address) && !pair.Has(Other(owner), group.Address);
-        bool IsHome() => groups.All(group => IsAt(group, group.Home));
+        await pair.RunAsync("node1", $"mkdir -p /etc/membership; mbr config import /etc/ha.d --out /etc/membership; sed -i 's|^quorum:.*|{WitnessQuorumConfiguration}|; s/, split: serve-both//' /etc/membership/membership.yaml");
+        await pair.RunAsync("node2", "mkdir -p /etc/membership");
+        await pair.RunAsync("node1", "scp -p /etc/membership/membership.yaml /etc/membership/linux-ha.key node2:/etc/membership/");
+        await pair.RunAsync("witness", WitnessSetupScript);
+        foreach (var machine in (string[])["node1", "node2"]) await pair.RunAsync(machine, "systemctl enable --now membershipd; ln -s $(command -v mbr) /usr/local/sbin/hb_standby; ln -s $(command -v mbr) /usr/local/sbin/hb_takeover");
+        bool IsAt(ResourceGroup group, string owner) => group.Services.All(service => RunsOnlyOn(pair, service, owner, Other(owner))) && pair.HasAddress(owner, group.Address) && !pair.HasAddress(Other(owner), group.Address);
+        bool AllOnPreferredNode() => groups.All(group => IsAt(group, group.PreferredNode));
         bool AllOn(string owner) => groups.All(group => IsAt(group, owner));
-        await Eventually.HoldsAsync("each group on its preferred node", Limit, IsHome);
+        await Eventually.HoldsAsync("each group on its preferred node", WaitTimeout, AllOnPreferredNode);
 
-        await pair.TypeAsync("node1", "hb_standby local");
-        await Eventually.HoldsAsync("all on node2", Limit, () => AllOn("node2"));
-        await pair.TypeAsync("node1", "hb_takeover local");
-        await Eventually.HoldsAsync("each group back on its preferred node", Limit, IsHome);
-        Off(pair, "node1", [.. groups.SelectMany(static group => group.Services)]);
-        await Eventually.HoldsAsync("all groups on the surviving node", Limit, () => AllOn("node2"));
+        await pair.RunAsync("node1", "hb_standby local");
+        await Eventually.HoldsAsync("all on node2", WaitTimeout, () => AllOn("node2"));
+        await pair.RunAsync("node1", "hb_takeover local");
+        await Eventually.HoldsAsync("each group back on its preferred node", WaitTimeout, AllOnPreferredNode);
+        PowerOff(pair, "node1", [.. groups.SelectMany(static group => group.Services)]);
+        await Eventually.HoldsAsync("all groups on the surviving node", WaitTimeout, () => AllOn("node2"));
         await pair.PowerOnAsync("node1");
-        await Eventually.HoldsAsync("each group on its preferred node after the repair", Limit, IsHome);
-        pair.Cut();
-        await Eventually.HoldsAsync("all groups in one partition", Limit, () => AllOn("node1") || AllOn("node2"));
-        pair.Cut(false);
-        await Eventually.HoldsAsync("each group on its preferred node after the partition healed", Limit, IsHome);
+        await Eventually.HoldsAsync("each group on its preferred node after the repair", WaitTimeout, AllOnPreferredNode);
+        pair.SetPartitioned();
+        await Eventually.HoldsAsync("all groups in one partition", WaitTimeout, () => AllOn("node1") || AllOn("node2"));
+        pair.SetPartitioned(false);
+        await Eventually.HoldsAsync("each group on its preferred node after the partition healed", WaitTimeout, AllOnPreferredNode);
 
-        foreach (var service in groups.SelectMany(static group => group.Services)) OneOwner(pair, service, "node1", "node2");
+        foreach (var service in groups.SelectMany(static group => group.Services)) AssertSingleOwner(pair, service, "node1", "node2");
 
         static string Other(string machine) => machine == "node1" ? "node2" : "node1";
     }
 
-    private static Task ServesAsync(DocumentMachines pair, string owner, string other) =>
-        Eventually.HoldsAsync($"only {owner} runs the service", Limit, () => pair.Has(owner, Address) && !pair.Has(other, Address) && RunsAlone(pair, "httpd", owner, other));
+    private static Task WaitForSoleOwnerAsync(ManualHosts pair, string owner, string other) =>
+        Eventually.HoldsAsync($"only {owner} runs the service", WaitTimeout, () => pair.HasAddress(owner, Address) && !pair.HasAddress(other, Address) && RunsOnlyOn(pair, "httpd", owner, other));
 
-    private static bool RunsAlone(DocumentMachines pair, string service, string owner, string other) => Runs(pair, service, owner) && !Runs(pair, service, other);
+    private static bool RunsOnlyOn(ManualHosts pair, string service, string owner, string other) => IsRunning(pair, service, owner) && !IsRunning(pair, service, other);
 
-    private static bool Runs(DocumentMachines pair, string service, string machine) => pair.Lines(machine, $"/run/{service}.pid").Count > 0;
+    private static bool IsRunning(ManualHosts pair, string service, string machine) => pair.ReadLines(machine, $"/run/{service}.pid").Count > 0;
 
     /// <summary>Simulates a power loss, and logs the stop of each running service, which the init script can no longer do.</summary>
-    private static void Off(DocumentMachines pair, string machine, params string[] services)
+    private static void PowerOff(ManualHosts pair, string machine, params string[] services)
     {
         var now = File.ReadAllText("/proc/uptime").Split(' ')[0];
-        string[] ran = [.. services.Where(service => Runs(pair, service, machine))];
+        string[] ran = [.. services.Where(service => IsRunning(pair, service, machine))];
         pair.PowerOff(machine);
-        foreach (var service in ran) pair.Write(machine, $"/var/lib/{service}", string.Join('\n', pair.Lines(machine, $"/var/lib/{service}").Append($"stop {now}")) + "\n");
+        foreach (var service in ran) pair.Write(machine, $"/var/lib/{service}", string.Join('\n', pair.ReadLines(machine, $"/var/lib/{service}").Append($"stop {now}")) + "\n");
     }
 
     /// <summary>Asserts from the start and stop logs that a service never ran on two hosts at once.</summary>
-    private static void OneOwner(DocumentMachines pair, string service, params string[] machines)
+    private static void AssertSingleOwner(ManualHosts pair, string service, params string[] machines)
     {
-        var runs = machines.SelectMany(machine => pair.Lines(machine, $"/var/lib/{service}").Chunk(2).Select(run => (
+        var runs = machines.SelectMany(machine => pair.ReadLines(machine, $"/var/lib/{service}").Chunk(2).Select(run => (
             Machine: machine, From: At(run[0]), To: run.Length > 1 ? At(run[1]) : double.MaxValue))).OrderBy(static run => run.From).ToList();
         Assert.True(runs.Count > 2, $"{service} has too few logged runs");
         Assert.All(runs.Zip(runs.Skip(1)), pair => Assert.True(pair.First.To <= pair.Second.From, $"{service}: {pair.First} and {pair.Second}"));
@@ -151,5 +151,5 @@ public sealed partial class MovingTests(ITestOutputHelper output)
     }
 
     /// <summary>A resource group, which is one line of heartbeat's haresources file.</summary>
-    private sealed record Group(string Home, string Address, params string[] Services);
+    private sealed record ResourceGroup(string PreferredNode, string Address, params string[] Services);
 }

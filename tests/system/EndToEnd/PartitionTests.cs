@@ -8,113 +8,113 @@ namespace Membership.EndToEnd;
 /// <summary>Tests membership under link failures and network partitions, and after they heal.</summary>
 public class PartitionTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private static readonly TimeSpan DetectionLimit = TimeSpan.FromMilliseconds(2700);
-    private static readonly TimeSpan HealLimit = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan DetectionTimeout = TimeSpan.FromMilliseconds(2700);
+    private static readonly TimeSpan HealTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>The time within which the views must stabilize after a persistent one-way partition begins.</summary>
-    private static readonly TimeSpan SettleLimit = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan SettleTimeout = TimeSpan.FromSeconds(6);
 
     /// <summary>How long the test then watches to confirm that no further view change occurs.</summary>
-    private static readonly TimeSpan SettledLook = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan StabilityWindow = TimeSpan.FromSeconds(8);
 
     [RootFact]
-    public async Task A_node_without_cables_is_a_minority_and_the_others_a_majority_until_it_heals()
+    public async Task Unplugged_node_loses_quorum_while_the_majority_keeps_it_and_rejoins_when_reconnected()
     {
         await StartAsync(new ClusterPlan { Links = 2 });
 
         Cluster.Network.SetCables(3, plugged: false);
-        await Cluster.OneViewAsync(DetectionLimit, NodesOf(1, 2));
-        await Cluster.OneViewAsync(DetectionLimit, Node(3));
+        await Cluster.WaitForViewAsync(DetectionTimeout, NodesOf(1, 2));
+        await Cluster.WaitForViewAsync(DetectionTimeout, Node(3));
         var majority = await Node(1).Api.GetStatusAsync();
         var minority = await Node(3).Api.GetStatusAsync();
         Cluster.Network.SetCables(3, plugged: true);
-        await Cluster.OneViewAsync(HealLimit);
+        await Cluster.WaitForViewAsync(HealTimeout);
 
         Assert.Equal((true, false), (majority.Quorate, minority.Quorate));
         Assert.Equal(ClusterState.NoQuorum, minority.State);
     }
 
     [RootFact]
-    public async Task One_cable_of_two_may_be_pulled_without_a_view_change()
+    public async Task Failure_of_one_of_two_links_causes_no_view_change()
     {
         await StartAsync(new ClusterPlan { Links = 2 });
         var recorders = await Cluster.RecordAsync([.. Cluster.Nodes]);
         await using var load = new RingLoad(Node(1), perSecond: 200, sizeBytes: 200);
 
         Cluster.Network.SetCable(3, link: 0, plugged: false);
-        await Eventually.HoldsAsync("the first link of node 3 down at node 1", DetectionLimit, () => LinkIsAsync(0, LinkState.Down));
+        await Eventually.HoldsAsync("the first link of node 3 down at node 1", DetectionTimeout, () => HasLinkStateAsync(0, LinkState.Down));
         Cluster.Network.SetCable(3, link: 0, plugged: true);
-        await Eventually.HoldsAsync("the first link up again", HealLimit, () => LinkIsAsync(0, LinkState.Up));
+        await Eventually.HoldsAsync("the first link up again", HealTimeout, () => HasLinkStateAsync(0, LinkState.Up));
         Cluster.Network.SetCable(3, link: 1, plugged: false);
-        await Eventually.HoldsAsync("the second link of node 3 down at node 1", DetectionLimit, () => LinkIsAsync(1, LinkState.Down));
+        await Eventually.HoldsAsync("the second link of node 3 down at node 1", DetectionTimeout, () => HasLinkStateAsync(1, LinkState.Down));
         await load.StopAsync();
 
         HistoryAssert.NoViewChange(recorders);
-        Assert.Equal((load.Sent, 0), (load.Delivered, load.Refused));
-        HistoryAssert.Holds(recorders);
+        Assert.Equal((load.Sent, 0), (load.Delivered, load.Rejected));
+        HistoryAssert.InvariantsHold(recorders);
     }
 
     [Trait("Depth", "system")]
     [RootFact]
-    public async Task Two_halves_of_four_are_both_without_quorum_and_find_each_other_again()
+    public async Task Even_split_of_four_nodes_leaves_no_quorum_and_merges_after_healing()
     {
         await StartAsync(new ClusterPlan { Nodes = 4 });
 
         foreach (var left in new[] { 1, 2 })
-            foreach (var right in new[] { 3, 4 }) Cluster.Network.Separate(left, right);
-        await Cluster.OneViewAsync(DetectionLimit, NodesOf(1, 2));
-        await Cluster.OneViewAsync(DetectionLimit, NodesOf(3, 4));
+            foreach (var right in new[] { 3, 4 }) Cluster.Network.BlockTraffic(left, right);
+        await Cluster.WaitForViewAsync(DetectionTimeout, NodesOf(1, 2));
+        await Cluster.WaitForViewAsync(DetectionTimeout, NodesOf(3, 4));
         var statuses = await Task.WhenAll(Cluster.Nodes.Select(node => node.Api.GetStatusAsync()));
         Cluster.Network.Heal();
-        await Cluster.OneViewAsync(HealLimit);
+        await Cluster.WaitForViewAsync(HealTimeout);
 
         Assert.All(statuses, status => Assert.False(status.Quorate));
     }
 
     [Trait("Depth", "system")]
     [RootFact]
-    public async Task A_one_way_cut_settles_in_one_view_and_stays_there_and_heals()
+    public async Task One_way_partition_leads_to_stable_views_that_merge_after_healing()
     {
         await StartAsync();
-        Cluster.Network.Deafen(2, towards: 1);
+        Cluster.Network.DropPacketsFrom(2, source: 1);
 
-        await SettlesAsync();
+        await AssertViewsStabilizeAsync();
 
         Cluster.Network.Heal();
-        await Cluster.OneViewAsync(HealLimit);
+        await Cluster.WaitForViewAsync(HealTimeout);
     }
 
     [Trait("Depth", "system")]
     [RootFact]
-    public async Task A_pair_that_cannot_talk_settles_in_one_view_and_stays_there_and_heals()
+    public async Task Partial_partition_between_two_nodes_leads_to_stable_views_that_merge_after_healing()
     {
         await StartAsync();
-        Cluster.Network.Separate(1, 2);
+        Cluster.Network.BlockTraffic(1, 2);
 
-        await SettlesAsync();
+        await AssertViewsStabilizeAsync();
 
         Cluster.Network.Heal();
-        await Cluster.OneViewAsync(HealLimit);
+        await Cluster.WaitForViewAsync(HealTimeout);
     }
 
     /// <summary>Asserts that the views stabilize while nodes 1 and 2 cannot communicate. The cliques {1,3} and {2,3} tie in votes and size, so the lower id list wins.</summary>
-    private async Task SettlesAsync()
+    private async Task AssertViewsStabilizeAsync()
     {
-        var settled = Task.Delay(SettleLimit);   // The expected view may form again, because the nodes detect the partition at different times.
-        await Cluster.OneViewAsync(SettleLimit, NodesOf(1, 3));
-        await Cluster.OneViewAsync(SettleLimit, Node(2));
+        var settled = Task.Delay(SettleTimeout);   // The expected view may form again, because the nodes detect the partition at different times.
+        await Cluster.WaitForViewAsync(SettleTimeout, NodesOf(1, 3));
+        await Cluster.WaitForViewAsync(SettleTimeout, Node(2));
         await settled;
         var recorders = await Cluster.RecordAsync([.. Cluster.Nodes]);
         await using var load = new RingLoad(Node(1), perSecond: 50, sizeBytes: 100);
 
-        await Task.Delay(SettledLook);
+        await Task.Delay(StabilityWindow);
         await load.StopAsync();
 
         HistoryAssert.NoViewChange(recorders);
-        Assert.Null(load.Broken);
+        Assert.Null(load.Error);
         Assert.Equal(load.Sent, load.Delivered);
     }
 
-    private async Task<bool> LinkIsAsync(int link, LinkState state) =>
+    private async Task<bool> HasLinkStateAsync(int link, LinkState state) =>
         (await Node(1).Api.GetStatusAsync()).Nodes.Single(node => node.Node == 3).Links[link].State == state;
 }

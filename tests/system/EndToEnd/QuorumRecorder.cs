@@ -8,7 +8,7 @@ namespace Membership.EndToEnd;
 /// <summary>Records every quorum state that one node reports, across daemon restarts, with timestamps from the host's monotonic clock.</summary>
 internal sealed class QuorumRecorder : IAsyncDisposable
 {
-    private static readonly TimeSpan Retry = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly List<Entry> _entries = [];
@@ -33,7 +33,7 @@ internal sealed class QuorumRecorder : IAsyncDisposable
     }
 
     /// <summary>The current quorum state, or null while the daemon does not respond.</summary>
-    public V1.Quorum? Current => Entries is [.., var last] ? last.Verdict : null;
+    public V1.Quorum? Current => Entries is [.., var last] ? last.State : null;
 
     public async ValueTask DisposeAsync()
     {
@@ -51,7 +51,7 @@ internal sealed class QuorumRecorder : IAsyncDisposable
                 using var call = Node.Api.Quorum.WatchQuorum(new WatchQuorumRequest(), cancellationToken: _stop.Token);
                 while (await call.ResponseStream.MoveNext(_stop.Token))
                 {
-                    if (call.ResponseStream.Current.Quorum is { } verdict) Add(verdict.TNs, verdict);
+                    if (call.ResponseStream.Current.Quorum is { } state) Add(state.TNs, state);
                 }
             }
             catch (Exception e) when (e is RpcException or OperationCanceledException)
@@ -62,7 +62,7 @@ internal sealed class QuorumRecorder : IAsyncDisposable
             Add(Stopwatch.GetTimestamp(), null);
             try
             {
-                await Task.Delay(Retry, _stop.Token);
+                await Task.Delay(RetryInterval, _stop.Token);
             }
             catch (OperationCanceledException)
             {
@@ -71,45 +71,45 @@ internal sealed class QuorumRecorder : IAsyncDisposable
         }
     }
 
-    private void Add(long time, V1.Quorum? verdict)
+    private void Add(long time, V1.Quorum? state)
     {
         lock (_entries)
         {
-            if (verdict is null && (_entries.Count == 0 || _entries[^1].Verdict is null)) return;
-            _entries.Add(new Entry(time, verdict));
+            if (state is null && (_entries.Count == 0 || _entries[^1].State is null)) return;
+            _entries.Add(new Entry(time, state));
         }
     }
 
     /// <summary>A quorum state and the time at which it began. A null state means that the daemon was unreachable.</summary>
-    internal sealed record Entry(long Time, V1.Quorum? Verdict);
+    internal sealed record Entry(long Time, V1.Quorum? State);
 }
 
 /// <summary>Assertions on the recorded quorum states of all nodes.</summary>
 internal static class QuorumAssert
 {
     /// <summary>Asserts that two disjoint views never had quorum at the same time (invariant I29). A restarted daemon counts as a different member.</summary>
-    public static void NeverTwoSides(params IReadOnlyList<QuorumRecorder> recorders)
+    public static void NoSplitBrain(params IReadOnlyList<QuorumRecorder> recorders)
     {
-        var spans = recorders.SelectMany(Spans).OrderBy(span => span.From).ToArray();
-        for (var i = 0; i < spans.Length; i++)
+        var intervals = recorders.SelectMany(GetQuorateIntervals).OrderBy(span => span.From).ToArray();
+        for (var i = 0; i < intervals.Length; i++)
         {
-            for (var j = i + 1; j < spans.Length && spans[j].From < spans[i].To; j++)
+            for (var j = i + 1; j < intervals.Length && intervals[j].From < intervals[i].To; j++)
             {
-                if (spans[i].Members.Overlaps(spans[j].Members)) continue;
-                throw new Xunit.Sdk.XunitException($"two partitions were quorate for {(Math.Min(spans[i].To, spans[j].To) - spans[j].From) / 1e6:0.0} ms: {spans[i]} and {spans[j]}");
+                if (intervals[i].Members.Overlaps(intervals[j].Members)) continue;
+                throw new Xunit.Sdk.XunitException($"two partitions were quorate for {(Math.Min(intervals[i].To, intervals[j].To) - intervals[j].From) / 1e6:0.0} ms: {intervals[i]} and {intervals[j]}");
             }
         }
     }
 
     /// <summary>Returns the longest time, in milliseconds, for which two nodes reported quorum in different views.</summary>
-    /// <remarks>Quorum states may overlap until a node detects that the others have left its view. Exclusive periods must not overlap (I31, <see cref="ExclusiveTests"/>).</remarks>
+    /// <remarks>Quorum states may overlap until a node detects that the others have left its view. Exclusive periods must not overlap (I31, <see cref="ExclusivePeriodTests"/>).</remarks>
     public static double LongestOverlapMs(params IReadOnlyList<QuorumRecorder> recorders)
     {
         var longest = 0L;
-        var spans = recorders.SelectMany(Spans).ToArray();
-        foreach (var one in spans)
+        var intervals = recorders.SelectMany(GetQuorateIntervals).ToArray();
+        foreach (var one in intervals)
         {
-            foreach (var other in spans)
+            foreach (var other in intervals)
             {
                 if (one.Ring != other.Ring) longest = Math.Max(longest, Math.Min(one.To, other.To) - Math.Max(one.From, other.From));
             }
@@ -118,18 +118,18 @@ internal static class QuorumAssert
         return longest / 1e6;
     }
 
-    private static IEnumerable<Span> Spans(QuorumRecorder recorder)
+    private static IEnumerable<QuorateInterval> GetQuorateIntervals(QuorumRecorder recorder)
     {
         var entries = recorder.Entries;
         for (var i = 0; i < entries.Count; i++)
         {
-            if (entries[i].Verdict is not { Quorate: true, View: { } view } verdict) continue;
+            if (entries[i].State is not { Quorate: true, View: { } view } state) continue;
             var to = i + 1 < entries.Count ? entries[i + 1].Time : long.MaxValue;
-            yield return new Span(recorder.Node.Id, entries[i].Time, to, view.Id, [.. view.Members.Select(member => $"{member.Node}/{member.Boot}")], verdict.Reason);
+            yield return new QuorateInterval(recorder.Node.Id, entries[i].Time, to, view.Id, [.. view.Members.Select(member => $"{member.Node}/{member.Boot}")], state.Reason);
         }
     }
 
-    private sealed record Span(int Node, long From, long To, string Ring, HashSet<string> Members, string Reason)
+    private sealed record QuorateInterval(int Node, long From, long To, string Ring, HashSet<string> Members, string Reason)
     {
         public override string ToString() => $"node {Node} in {Ring} of {string.Join(',', Members)} ({Reason}) from {From}";
     }

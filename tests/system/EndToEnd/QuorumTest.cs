@@ -16,48 +16,48 @@ public abstract class QuorumTest(ITestOutputHelper output) : ClusterTest(output)
     protected const int NotQuorate = 2;
 
     /// <summary>The time within which views and quorum states stabilize, even on a busy host.</summary>
-    protected static readonly TimeSpan SettleLimit = TimeSpan.FromSeconds(12);
+    protected static readonly TimeSpan SettleTimeout = TimeSpan.FromSeconds(12);
 
     private protected List<QuorumRecorder> Recorders { get; } = [];
 
     /// <summary>Starts recording the quorum states of all nodes.</summary>
-    protected void Record() => Recorders.AddRange(Cluster.Nodes.Select(node => new QuorumRecorder(node)));
+    protected void StartRecording() => Recorders.AddRange(Cluster.Nodes.Select(node => new QuorumRecorder(node)));
 
     /// <summary>Stops recording and asserts that two disjoint partitions never had quorum at the same time.</summary>
-    protected async Task NeverTwoSidesAsync()
+    protected async Task AssertNoSplitBrainAsync()
     {
         foreach (var recorder in Recorders) await recorder.DisposeAsync();
         Output.WriteLine($"longest time for which a partition that had not yet detected the split reported quorum alongside another: {QuorumAssert.LongestOverlapMs(Recorders):0.0} ms");
-        QuorumAssert.NeverTwoSides(Recorders);
+        QuorumAssert.NoSplitBrain(Recorders);
     }
 
-    /// <summary>Waits until the nodes in <paramref name="quorate"/> share a quorate view and the nodes in <paramref name="stopped"/> have no quorum.</summary>
-    protected Task SettledAsync(int[] quorate, int[] stopped) => SettledAsync(quorate, stopped, SettleLimit);
+    /// <summary>Waits until the nodes in <paramref name="quorate"/> share a quorate view and the nodes in <paramref name="inquorate"/> have no quorum.</summary>
+    protected Task WaitForQuorumAsync(int[] quorate, int[] inquorate) => WaitForQuorumAsync(quorate, inquorate, SettleTimeout);
 
-    /// <inheritdoc cref="SettledAsync(int[], int[])"/>
-    protected Task SettledAsync(int[] quorate, int[] stopped, TimeSpan limit) => Eventually.HoldsAsync(
-        $"nodes {string.Join(',', quorate)} quorate and {string.Join(',', stopped)} not", limit,
-        () => Recorders.All(recorder => recorder.Current is { Synchronizing: false } verdict
+    /// <inheritdoc cref="WaitForQuorumAsync(int[], int[])"/>
+    protected Task WaitForQuorumAsync(int[] quorate, int[] inquorate, TimeSpan limit) => Eventually.HoldsAsync(
+        $"nodes {string.Join(',', quorate)} quorate and {string.Join(',', inquorate)} not", limit,
+        () => Recorders.All(recorder => recorder.Current is { Synchronizing: false } state
             && (quorate.Contains(recorder.Node.Id)
-                ? verdict.Quorate && verdict.View.Members.Select(member => (int)member.Node).SequenceEqual(quorate)
-                : !verdict.Quorate && stopped.Contains(recorder.Node.Id) && !verdict.View.Members.Any(member => quorate.Contains((int)member.Node)))),
+                ? state.Quorate && state.View.Members.Select(member => (int)member.Node).SequenceEqual(quorate)
+                : !state.Quorate && inquorate.Contains(recorder.Node.Id) && !state.View.Members.Any(member => quorate.Contains((int)member.Node)))),
         () => string.Join("; ", Recorders.Select(recorder => $"{recorder.Node.Name}: {recorder.Current?.Quorate.ToString() ?? "unreachable"} {recorder.Current?.Reason}")));
 
     /// <summary>Waits until all nodes have quorum. Queries the daemons directly, so it can be used before recording starts.</summary>
-    protected Task SettledBeforeAsync(int nodes) => Eventually.HoldsAsync($"{nodes} quorate nodes", SettleLimit, async () =>
-        (await Task.WhenAll(Cluster.Nodes.Select(async node => (await node.Api.Quorum.GetQuorumAsync(new GetQuorumRequest())).Quorum))).All(verdict => verdict.Quorate));
+    protected Task WaitUntilAllQuorateAsync(int nodes) => Eventually.HoldsAsync($"{nodes} quorate nodes", SettleTimeout, async () =>
+        (await Task.WhenAll(Cluster.Nodes.Select(async node => (await node.Api.Quorum.GetQuorumAsync(new GetQuorumRequest())).Quorum))).All(state => state.Quorate));
 
     /// <summary>Runs <c>mbr quorum status</c> on a node, and asserts its exit code and the nodes that it reports as missing.</summary>
-    protected void Says(int node, int code, string[] missing)
+    protected void AssertQuorumStatus(int node, int code, string[] missing)
     {
-        var told = Command.Execute(DaemonProgram.Cli, "quorum", "status", "--json", "--socket", Node(node).SocketPath);
-        Output.WriteLine($"n{node}: exit {told.Code}: {told.Output.Trim()} {told.Error.Trim()}");
+        var result = Command.Execute(DaemonProgram.Cli, "quorum", "status", "--json", "--socket", Node(node).SocketPath);
+        Output.WriteLine($"n{node}: exit {result.Code}: {result.Output.Trim()} {result.Error.Trim()}");
 
-        Assert.Equal(code, told.Code);
-        var reason = JsonDocument.Parse(told.Output).RootElement.GetProperty("reason").GetString();
+        Assert.Equal(code, result.Code);
+        var reason = JsonDocument.Parse(result.Output).RootElement.GetProperty("reason").GetString();
         Assert.NotNull(reason);
-        var said = reason.Split(';').First(clause => clause.EndsWith("missing", StringComparison.Ordinal)); // A later clause may report the tie-breaker node as missing too.
-        Assert.All(missing, name => Assert.Contains(name, said, StringComparison.Ordinal));
-        Assert.All(Cluster.Nodes.Where(other => !missing.Contains(other.Name)), other => Assert.DoesNotContain(other.Name, said, StringComparison.Ordinal));
+        var missingClause = reason.Split(';').First(clause => clause.EndsWith("missing", StringComparison.Ordinal)); // A later clause may report the tie-breaker node as missing too.
+        Assert.All(missing, name => Assert.Contains(name, missingClause, StringComparison.Ordinal));
+        Assert.All(Cluster.Nodes.Where(other => !missing.Contains(other.Name)), other => Assert.DoesNotContain(other.Name, missingClause, StringComparison.Ordinal));
     }
 }

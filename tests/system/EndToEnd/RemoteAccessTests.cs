@@ -21,20 +21,20 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
 {
     private const string Nobody = "65534";
     private const int Denied = 5;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [RootFact("setpriv")]
-    public async Task Another_user_of_the_machine_has_the_role_that_is_granted_to_him_or_his_group_and_none_without()
+    public async Task Local_user_gets_the_role_granted_to_the_user_or_group_and_is_otherwise_denied()
     {
-        await StartAsync(new ClusterPlan { Nodes = 1, MoreConfiguration = $"api: {{ roles: {{ read: [\"user:{Nobody}\"], operate: [\"group:4712\"] }} }}\n" });
-        Open(Cluster.Folder);
+        await StartAsync(new ClusterPlan { Nodes = 1, ExtraConfiguration = $"api: {{ roles: {{ read: [\"user:{Nobody}\"], operate: [\"group:4712\"] }} }}\n" });
+        GrantAccessToOtherUsers(Cluster.Folder);
 
         var named = WhoAmI(Nobody, Nobody);
         var grouped = WhoAmI("4711", "4711", "--groups=4712");
         var unnamed = WhoAmI("4711", "4711");
         File.WriteAllText(Cluster.ConfigurationPath, File.ReadAllText(Cluster.ConfigurationPath).Replace($"\"user:{Nobody}\"", "", StringComparison.Ordinal));
         Command.Run("kill", "-HUP", Node(1).Daemon.Id.ToString(CultureInfo.InvariantCulture));
-        await Eventually.HoldsAsync("user 65534 has lost its role", Patience, () => WhoAmI(Nobody, Nobody).Code == Denied);
+        await Eventually.HoldsAsync("user 65534 has lost its role", WaitTimeout, () => WhoAmI(Nobody, Nobody).Code == Denied);
 
         Assert.True(named.Code == 0, named.Error);
         Assert.Contains("\"role\":\"read\"", named.Output, StringComparison.Ordinal);
@@ -45,10 +45,10 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     }
 
     [RootFact("setpriv")]
-    public async Task Where_no_role_is_granted_another_user_is_told_that_the_socket_is_closed_to_him()
+    public async Task Without_configured_roles_other_users_get_permission_denied_on_the_socket()
     {
         await StartAsync(new ClusterPlan { Nodes = 1 });
-        Open(Cluster.Folder);
+        GrantAccessToOtherUsers(Cluster.Folder);
 
         var closed = WhoAmI(Nobody, Nobody);
 
@@ -60,15 +60,15 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
 
     [Trait("Depth", "system")]
     [RootFact("openssl ss")]
-    public async Task A_connection_whose_other_machine_is_cut_off_ends_within_five_seconds_and_an_idle_one_does_not()
+    public async Task Connection_to_an_unreachable_client_closes_within_five_seconds_but_an_idle_one_stays_open()
     {
-        Prepare(new ClusterPlan { Nodes = 1, Strangers = 1, MoreConfiguration = "api: { tcp: \"10.98.0.0/24:7801\" }\n" });
-        Certificates("client");
+        Prepare(new ClusterPlan { Nodes = 1, ExternalHosts = 1, ExtraConfiguration = "api: { tcp: \"10.98.0.0/24:7801\" }\n" });
+        IssueCertificates("client");
         Node(1).Start();
-        await Cluster.OneViewAsync(NamespaceCluster.FormationLimit);
+        await Cluster.WaitForViewAsync(NamespaceCluster.FormationTimeout);
         var tls = Path.Combine(Cluster.Folder, "tls");
         using var client = Process.Start(new ProcessStartInfo(
-            "ip", ["netns", "exec", Cluster.Network.Namespace(VirtualNetwork.StrangerFirst), "openssl", "s_client", "-tls1_3", "-alpn", "h2", "-quiet",
+            "ip", ["netns", "exec", Cluster.Network.Namespace(VirtualNetwork.FirstExternalHost), "openssl", "s_client", "-tls1_3", "-alpn", "h2", "-quiet",
                 "-CAfile", $"{tls}/ca.pem", "-cert", $"{tls}/client.pem", "-key", $"{tls}/client.key", "-connect", "10.98.0.1:7801"])
         {
             RedirectStandardInput = true,
@@ -77,12 +77,12 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         })!;
         try
         {
-            await Eventually.HoldsAsync("the client is connected", Patience, () => Established() == 1);
+            await Eventually.HoldsAsync("the client is connected", WaitTimeout, () => CountEstablishedConnections() == 1);
             var idleFrom = Stopwatch.GetTimestamp();
-            await Eventually.HoldsAsync("eight idle seconds have passed", Patience, () => Established() == 1 ? Stopwatch.GetElapsedTime(idleFrom) >= TimeSpan.FromSeconds(8) : throw new InvalidOperationException("an idle connection was closed"));
+            await Eventually.HoldsAsync("eight idle seconds have passed", WaitTimeout, () => CountEstablishedConnections() == 1 ? Stopwatch.GetElapsedTime(idleFrom) >= TimeSpan.FromSeconds(8) : throw new InvalidOperationException("an idle connection was closed"));
 
-            Cluster.Network.SetCables(VirtualNetwork.StrangerFirst, plugged: false);
-            var took = await Eventually.HoldsAsync("the connection is gone", Patience, () => Established() == 0);
+            Cluster.Network.SetCables(VirtualNetwork.FirstExternalHost, plugged: false);
+            var took = await Eventually.HoldsAsync("the connection is gone", WaitTimeout, () => CountEstablishedConnections() == 0);
 
             Assert.InRange(took.TotalSeconds, 1, 7);   // Five seconds, plus the polling and probe intervals.
         }
@@ -94,59 +94,59 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
 
     [Trait("Depth", "system")]
     [RootFact]
-    public async Task A_member_whose_machine_loses_its_cable_is_out_of_its_group_within_five_seconds()
+    public async Task Unplugged_remote_client_is_removed_from_its_group_within_five_seconds()
     {
-        await MemberIsCutOffAsync(isBusy: false, () => Cluster.Network.SetCables(VirtualNetwork.StrangerFirst, plugged: false));
+        await AssertUnreachableClientLeavesGroupAsync(isBusy: false, () => Cluster.Network.SetCables(VirtualNetwork.FirstExternalHost, plugged: false));
     }
 
     [Trait("Depth", "system")]
     [RootFact]
-    public async Task A_member_whose_answers_are_dropped_while_messages_flow_is_out_of_its_group_within_five_seconds()
+    public async Task Remote_client_whose_packets_are_dropped_under_load_leaves_its_group_within_five_seconds()
     {
-        await MemberIsCutOffAsync(isBusy: true, () => Cluster.Network.Deafen(1, VirtualNetwork.StrangerFirst));
+        await AssertUnreachableClientLeavesGroupAsync(isBusy: true, () => Cluster.Network.DropPacketsFrom(1, VirtualNetwork.FirstExternalHost));
     }
 
     [RootFact]
-    public async Task The_commands_of_the_security_manual_work_in_their_order()
+    public async Task Commands_in_the_security_manual_work_as_written()
     {
-        Prepare(new ClusterPlan { Nodes = 1, MoreConfiguration = "api:\n  tcp: \"10.98.0.0/24:7801\"\n  roles:\n    read: [\"cert:alice\"]\n" });
+        Prepare(new ClusterPlan { Nodes = 1, ExtraConfiguration = "api:\n  tcp: \"10.98.0.0/24:7801\"\n  roles:\n    read: [\"cert:alice\"]\n" });
         var shell = new StringBuilder();
         var all = new StringBuilder();
-        foreach (var line in GuideCommands())
+        foreach (var line in ReadManualCommands())
         {
             if (line == "systemctl restart membershipd")
             {
                 Run(shell.ToString());
                 Node(1).Start();
-                await Cluster.OneViewAsync(NamespaceCluster.FormationLimit);
+                await Cluster.WaitForViewAsync(NamespaceCluster.FormationTimeout);
                 shell.Clear();
             }
             else shell.AppendLine(line == "systemctl reload membershipd" ? $"kill -HUP {Node(1).Daemon.Id}" : line);
             all.AppendLine(line);
         }
-        var said = Run(shell.ToString());
+        var stdout = Run(shell.ToString());
 
-        Assert.Equal(6, Regex.Count(said, "^cert:alice has the role read: api.roles.read\\[0\\] lists cert:alice$", RegexOptions.Multiline));
-        Assert.Contains("yes: membership.v1.QuorumService/GetQuorum requires the role read", said, StringComparison.Ordinal);
-        await Eventually.HoldsAsync("alice has lost her role", Patience, () =>
+        Assert.Equal(6, Regex.Count(stdout, "^cert:alice has the role read: api.roles.read\\[0\\] lists cert:alice$", RegexOptions.Multiline));
+        Assert.Contains("yes: membership.v1.QuorumService/GetQuorum requires the role read", stdout, StringComparison.Ordinal);
+        await Eventually.HoldsAsync("alice has lost her role", WaitTimeout, () =>
             Execute("mbr auth whoami --socket https://10.98.0.1:7801 --tls-ca pki2/ca.pem --tls-cert pki2/alice.pem --tls-key pki2/alice.key").Code == Denied);
-        await Eventually.HoldsAsync("the certificate from the old CA is rejected", Patience, () =>
+        await Eventually.HoldsAsync("the certificate from the old CA is rejected", WaitTimeout, () =>
             Execute("mbr auth whoami --socket https://10.98.0.1:7801 --tls-ca pki2/ca.pem --tls-cert pki/alice.pem --tls-key pki/alice.key").Error.StartsWith("MB1213", StringComparison.Ordinal));
         Assert.Contains("systemctl reload membershipd", all.ToString(), StringComparison.Ordinal);
     }
 
     [RootFact]
-    public async Task A_node_is_stopped_from_another_machine_by_who_has_the_role_and_by_nobody_else()
+    public async Task Stopping_a_node_remotely_requires_the_operate_role()
     {
-        Prepare(new ClusterPlan { Nodes = 3, MoreConfiguration = "api: { tcp: \"10.98.0.0/24:7801\", roles: { read: [\"cert:reader\"], operate: [\"cert:operator\"] } }\n" });
-        Certificates("operator", "reader");
+        Prepare(new ClusterPlan { Nodes = 3, ExtraConfiguration = "api: { tcp: \"10.98.0.0/24:7801\", roles: { read: [\"cert:reader\"], operate: [\"cert:operator\"] } }\n" });
+        IssueCertificates("operator", "reader");
         foreach (var node in Cluster.Nodes) node.Start();
-        await Cluster.OneViewAsync(NamespaceCluster.FormationLimit);
+        await Cluster.WaitForViewAsync(NamespaceCluster.FormationTimeout);
 
-        var denied = Execute(Stop("n2", 2, "reader"));
-        var other = Execute(Stop("n3", 2, "operator"));
+        var denied = Execute(BuildStopCommand("n2", 2, "reader"));
+        var other = Execute(BuildStopCommand("n3", 2, "operator"));
         Assert.True(Node(2).IsRunning);
-        var stopped = Execute(Stop("n2", 2, "operator"));
+        var stopped = Execute(BuildStopCommand("n2", 2, "operator"));
         Output.WriteLine($"{denied.Error}{other.Error}{stopped.Output}{stopped.Error}");
 
         Assert.Equal(Denied, denied.Code);
@@ -156,22 +156,22 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         Assert.Contains("belongs to n2, not to n3", other.Error, StringComparison.Ordinal);
         Assert.True(stopped.Code == 0, stopped.Error);
         Assert.Contains("\"stopped\":true", stopped.Output, StringComparison.Ordinal);
-        Assert.Equal(0, await Node(2).Daemon.ExitAsync(Patience));
-        var view = await Cluster.OneViewAsync(Patience, NodesOf(1, 3));
+        Assert.Equal(0, await Node(2).Daemon.WaitForExitAsync(WaitTimeout));
+        var view = await Cluster.WaitForViewAsync(WaitTimeout, NodesOf(1, 3));
         Assert.Equal([1U, 3U], view.Members.Select(member => member.Node));
         Assert.Contains("audit: cert:operator (operate) called membership.v1.AdminService/Leave", Node(2).Daemon.Log, StringComparison.Ordinal);
         Assert.Contains("audit: cert:reader (read) was denied membership.v1.AdminService/Leave", Node(2).Daemon.Log, StringComparison.Ordinal);
     }
 
     // Joins a local and a remote client to a group, then cuts the remote client's network while its stream is idle or busy.
-    private async Task MemberIsCutOffAsync(bool isBusy, Action cut)
+    private async Task AssertUnreachableClientLeavesGroupAsync(bool isBusy, Action cut)
     {
-        Prepare(new ClusterPlan { Nodes = 1, Strangers = 1, MoreConfiguration = "api: { tcp: \"10.98.0.0/24:7801\", roles: { app: [\"cert:client\"] } }\n" });
-        Certificates("client");
+        Prepare(new ClusterPlan { Nodes = 1, ExternalHosts = 1, ExtraConfiguration = "api: { tcp: \"10.98.0.0/24:7801\", roles: { app: [\"cert:client\"] } }\n" });
+        IssueCertificates("client");
         Node(1).Start();
-        await Cluster.OneViewAsync(NamespaceCluster.FormationLimit);
+        await Cluster.WaitForViewAsync(NamespaceCluster.FormationTimeout);
         using var local = UnixChannel.Open(Node(1).SocketPath);
-        using var remote = StrangerChannel("client");
+        using var remote = OpenExternalChannel("client");
         using var staying = await JoinAsync(local);
         using var leaving = await JoinAsync(remote);
         while ((await NextAsync(staying)).Membership?.Members.Count != 2)
@@ -207,9 +207,9 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
 
     private static async Task<GroupEvent> NextAsync(AsyncDuplexStreamingCall<GroupRequest, GroupResponse> session)
     {
-        while (await session.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Patience))
+        while (await session.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout))
         {
-            if (session.ResponseStream.Current.Events.LastOrDefault(happened => happened.Membership is not null) is { } change) return change;
+            if (session.ResponseStream.Current.Events.LastOrDefault(groupEvent => groupEvent.Membership is not null) is { } change) return change;
         }
         throw new InvalidOperationException("the session ended");
     }
@@ -240,7 +240,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     }
 
     // Connects from the external host, by opening the socket in that host's namespace.
-    private GrpcChannel StrangerChannel(string who)
+    private GrpcChannel OpenExternalChannel(string who)
     {
         var tls = Path.Combine(Cluster.Folder, "tls");
         var identity = TlsIdentity.Load(new TlsFiles { Authorities = $"{tls}/ca.pem", Certificate = $"{tls}/{who}.pem", Key = $"{tls}/{who}.key" });
@@ -248,7 +248,7 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         {
             ConnectCallback = async (_, cancellationToken) =>
             {
-                var socket = Cluster.Network.OpenSocket(VirtualNetwork.StrangerFirst, SocketType.Stream, ProtocolType.Tcp);
+                var socket = Cluster.Network.OpenSocket(VirtualNetwork.FirstExternalHost, SocketType.Stream, ProtocolType.Tcp);
                 await socket.ConnectAsync(VirtualNetwork.Address(1), 7801, cancellationToken);
                 var stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
                 await stream.AuthenticateAsClientAsync(identity.ClientOptions(VirtualNetwork.Address(1).ToString()), cancellationToken);
@@ -259,42 +259,42 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     }
 
     // Builds an "mbr node stop" command to run on node 1. It observes the result through the local daemon, also over mutual TLS.
-    private static string Stop(string name, int at, string who) =>
+    private static string BuildStopCommand(string name, int at, string who) =>
         $"mbr node stop {name} --json --at https://10.98.0.{at}:7801 --socket https://10.98.0.1:7801 --tls-ca tls/ca.pem --tls-cert tls/{who}.pem --tls-key tls/{who}.key";
 
     private string Run(string script)
     {
-        var (code, said, error) = Execute(script);
-        Output.WriteLine(said + error);
-        return code == 0 ? said : throw new InvalidOperationException($"exit code {code}:\n{script}\n{said}\n{error}");
+        var (code, stdout, error) = Execute(script);
+        Output.WriteLine(stdout + error);
+        return code == 0 ? stdout : throw new InvalidOperationException($"exit code {code}:\n{script}\n{stdout}\n{error}");
     }
 
     // Runs a script on node 1. Only the manual's paths and address are replaced with those of the test cluster.
     private (int Code, string Output, string Error) Execute(string script)
     {
-        var here = script.Replace("/etc/membership", Cluster.Folder, StringComparison.Ordinal).Replace("10.0.0.1", "10.98.0.1", StringComparison.Ordinal);
+        var localScript = script.Replace("/etc/membership", Cluster.Folder, StringComparison.Ordinal).Replace("10.0.0.1", "10.98.0.1", StringComparison.Ordinal);
         var daemon = DaemonProgram.Daemon;
         return Command.Execute("ip", TimeSpan.FromSeconds(90), "netns", "exec", Cluster.Network.Namespace(1), "bash", "-euo", "pipefail", "-c",
-            $"cd '{Cluster.Folder}'; export MBR_DAEMON='{daemon}'; mbr() {{ '{DaemonProgram.Cli}' \"$@\"; }}\n{here}");
+            $"cd '{Cluster.Folder}'; export MBR_DAEMON='{daemon}'; mbr() {{ '{DaemonProgram.Cli}' \"$@\"; }}\n{localScript}");
     }
 
-    private static IEnumerable<string> GuideCommands() =>
+    private static IEnumerable<string> ReadManualCommands() =>
         from Match block in ShellBlock().Matches(File.ReadAllText(Path.Combine(DaemonProgram.RepositoryRoot, "docs/operating/security.md")))
         from line in block.Groups["commands"].Value.Split('\n', StringSplitOptions.RemoveEmptyEntries)
         select line;
 
-    private void Certificates(params string[] clients) => Run(
+    private void IssueCertificates(params string[] clients) => Run(
         $"mbr ca init --dir tls; mbr ca issue node --node --san {string.Join(' ', Cluster.Nodes.Select(node => VirtualNetwork.Address(node.Id)))} --dir tls\n"
         + string.Join('\n', clients.Select(client => $"mbr ca issue {client} --dir tls")));
 
-    private int Established() => Command.Run("ip", "netns", "exec", Cluster.Network.Namespace(1), "ss", "-Htn", "state", "established", "( sport = :7801 )")
+    private int CountEstablishedConnections() => Command.Run("ip", "netns", "exec", Cluster.Network.Namespace(1), "ss", "-Htn", "state", "established", "( sport = :7801 )")
         .Split('\n', StringSplitOptions.RemoveEmptyEntries).Length;
 
     private (int Code, string Output, string Error) WhoAmI(string user, string group, string groups = "--clear-groups") =>
         Command.Execute("setpriv", $"--reuid={user}", $"--regid={group}", groups, Path.Combine(Cluster.Folder, "mbr", "mbr"), "auth", "whoami", "--json", "--socket", Node(1).SocketPath);
 
     // Lets unprivileged users reach the socket, and gives them a copy of mbr, because they may have no access to the repository.
-    private static void Open(string folder)
+    private static void GrantAccessToOtherUsers(string folder)
     {
         Command.Run("cp", "-r", Path.GetDirectoryName(DaemonProgram.Cli)!, Path.Combine(folder, "mbr"));
         Command.Run("chmod", "-R", "o+rX", Path.Combine(folder, "mbr"));

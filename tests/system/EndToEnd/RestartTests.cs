@@ -7,28 +7,28 @@ namespace Membership.EndToEnd;
 /// <summary>Tests restarting a daemon while resources are running on its node.</summary>
 public sealed class RestartTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
-    private readonly string _starts = Path.GetTempFileName();
+    private readonly string _startLogPath = Path.GetTempFileName();
 
     [RootFact]
-    public async Task The_next_daemon_goes_on_with_the_same_process_and_nobody_else_starts_it()
+    public async Task Restarted_daemon_adopts_the_running_process_and_no_other_node_starts_it()
     {
-        await StartAsync(new ClusterPlan { MoreConfiguration = $"resources:\n  - {{ name: db, type: process, command: [/bin/sh, -c, \"echo $$ >>{_starts}; exec sleep 1000\"], prefer: n1 }}\n" });
-        await Eventually.HoldsAsync("db is running on n1", Limit, () => Show(2).Contains("running on n1", StringComparison.Ordinal), () => Show(2));
+        await StartAsync(new ClusterPlan { ExtraConfiguration = $"resources:\n  - {{ name: db, type: process, command: [/bin/sh, -c, \"echo $$ >>{_startLogPath}; exec sleep 1000\"], prefer: n1 }}\n" });
+        await Eventually.HoldsAsync("db is running on n1", WaitTimeout, () => ExplainDb(2).Contains("running on n1", StringComparison.Ordinal), () => ExplainDb(2));
 
         Node(1).Daemon.Terminate();
-        await Eventually.HoldsAsync("the daemon on n1 exits", Limit, () => !Node(1).Daemon.IsRunning);   // Poll, because its keeper keeps running and holds the output pipe open.
-        await Eventually.HoldsAsync("the other nodes wait for the restart", Limit, () => Show(2).Contains("whose daemon is being started anew", StringComparison.Ordinal), () => Show(2));
+        await Eventually.HoldsAsync("the daemon on n1 exits", WaitTimeout, () => !Node(1).Daemon.IsRunning);   // Poll, because its keeper keeps running and holds the output pipe open.
+        await Eventually.HoldsAsync("the other nodes wait for the restart", WaitTimeout, () => ExplainDb(2).Contains("whose daemon is being started anew", StringComparison.Ordinal), () => ExplainDb(2));
         Node(1).Start();
-        await Cluster.OneViewAsync(Limit);
-        await Eventually.HoldsAsync("n1 has adopted db", Limit, () => Show(2).Contains("running on n1", StringComparison.Ordinal), () => Show(2));
+        await Cluster.WaitForViewAsync(WaitTimeout);
+        await Eventually.HoldsAsync("n1 has adopted db", WaitTimeout, () => ExplainDb(2).Contains("running on n1", StringComparison.Ordinal), () => ExplainDb(2));
 
-        var process = Assert.Single(await File.ReadAllLinesAsync(_starts));
+        var process = Assert.Single(await File.ReadAllLinesAsync(_startLogPath));
         Assert.True(Directory.Exists($"/proc/{process}"));
     }
 
-    protected override void BeforeCluster() => File.Delete(_starts);
+    protected override void BeforeClusterDisposal() => File.Delete(_startLogPath);
 
-    private string Show(int node) => Command.Run(DaemonProgram.Cli, "why", "db", "--socket", Node(node).SocketPath);
+    private string ExplainDb(int node) => Command.Run(DaemonProgram.Cli, "why", "db", "--socket", Node(node).SocketPath);
 }

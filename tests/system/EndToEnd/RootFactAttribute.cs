@@ -7,13 +7,13 @@ namespace Membership.EndToEnd;
 public sealed class RootFactAttribute : FactAttribute
 {
     /// <summary>Decides during test discovery whether to skip the test.</summary>
-    /// <param name="moreTools">Additional programs that the test needs, separated by spaces.</param>
-    public RootFactAttribute(string moreTools = "")
+    /// <param name="extraTools">Additional programs that the test needs, separated by spaces.</param>
+    public RootFactAttribute(string extraTools = "")
     {
-        if (Requirements.Missing(moreTools.Split(' ', StringSplitOptions.RemoveEmptyEntries)) is { } reason) Skip = reason;
-        Timeout = TestLimitMilliseconds;
+        if (Requirements.Missing(extraTools.Split(' ', StringSplitOptions.RemoveEmptyEntries)) is { } reason) Skip = reason;
+        Timeout = TestTimeoutMilliseconds;
     }
 
     /// <summary>The default timeout, which turns a hang into a failure. The tests that use it take less than half as long.</summary>
-    private const int TestLimitMilliseconds = 120_000;
+    private const int TestTimeoutMilliseconds = 120_000;
 }

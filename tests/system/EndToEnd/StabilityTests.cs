@@ -7,32 +7,32 @@ namespace Membership.EndToEnd;
 /// <summary>Tests the faults that the lan timing profile must tolerate without a view change. bench/detect has minute-long versions.</summary>
 public class StabilityTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private static readonly TimeSpan Look = TimeSpan.FromSeconds(Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_DEPTH") == "system" ? 10 : 6);
+    private static readonly TimeSpan FaultDuration = TimeSpan.FromSeconds(Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_DEPTH") == "system" ? 10 : 6);
     private static readonly TimeSpan PauseLength = TimeSpan.FromMilliseconds(300);
-    private static readonly TimeSpan DeliveryLimit = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan DeliveryTimeout = TimeSpan.FromSeconds(10);
     private const int Seed = 7;
 
     [Trait("Depth", "system")]
     [RootFact]
-    public async Task Ten_percent_loss_under_load_changes_no_view_and_loses_no_message()
+    public async Task Ten_percent_packet_loss_under_load_causes_no_view_change_and_no_message_loss()
     {
         await StartAsync(new ClusterPlan { Nodes = 5 });
         var recorders = await Cluster.RecordAsync([.. Cluster.Nodes]);
-        foreach (var node in Cluster.Nodes) Cluster.Network.Lose(node.Id, percent: 10);
+        foreach (var node in Cluster.Nodes) Cluster.Network.AddPacketLoss(node.Id, percent: 10);
 
-        await UnderLoadAsync(recorders, () => Task.Delay(Look));
+        await AssertStableUnderLoadAsync(recorders, () => Task.Delay(FaultDuration));
     }
 
     [RootFact]
-    public async Task Pauses_of_300_ms_at_random_nodes_change_no_view_and_lose_no_message()
+    public async Task Pauses_of_300_ms_on_random_nodes_cause_no_view_change_and_no_message_loss()
     {
         await StartAsync(new ClusterPlan { Nodes = 5 });
         var recorders = await Cluster.RecordAsync([.. Cluster.Nodes]);
         var random = new Random(Seed);
 
-        await UnderLoadAsync(recorders, async () =>
+        await AssertStableUnderLoadAsync(recorders, async () =>
         {
-            for (var pauses = Look / (PauseLength * 2); pauses > 0; pauses--)
+            for (var pauses = FaultDuration / (PauseLength * 2); pauses > 0; pauses--)
             {
                 var daemon = Cluster.Nodes[random.Next(Cluster.Nodes.Count)].Daemon;
                 daemon.Pause();
@@ -45,22 +45,22 @@ public class StabilityTests(ITestOutputHelper output) : ClusterTest(output)
 
     [Trait("Depth", "system")]
     [RootFact]
-    public async Task Half_of_all_datagrams_doubled_and_one_in_twenty_spoiled_change_no_view_and_lose_no_message()
+    public async Task Packet_duplication_and_corruption_cause_no_view_change_and_no_message_loss()
     {
         await StartAsync(new ClusterPlan { Nodes = 5 });
         var recorders = await Cluster.RecordAsync([.. Cluster.Nodes]);
         foreach (var node in Cluster.Nodes)
         {
-            Cluster.Network.Duplicate(node.Id, link: 0, percent: 50);
-            Cluster.Network.Corrupt(node.Id, percent: 5);
+            Cluster.Network.AddDuplication(node.Id, link: 0, percent: 50);
+            Cluster.Network.AddCorruption(node.Id, percent: 5);
         }
 
-        await UnderLoadAsync(recorders, () => Task.Delay(Look / 2));
+        await AssertStableUnderLoadAsync(recorders, () => Task.Delay(FaultDuration / 2));
 
         Assert.All(await Task.WhenAll(Cluster.Nodes.Select(node => node.Api.GetStatusAsync())), status => Assert.NotEmpty(status.Dropped));
     }
 
-    private async Task UnderLoadAsync(IReadOnlyList<RingRecorder> recorders, Func<Task> fault)
+    private async Task AssertStableUnderLoadAsync(IReadOnlyList<RingRecorder> recorders, Func<Task> fault)
     {
         await using var one = new RingLoad(Node(1), perSecond: 300, sizeBytes: 300);
         await using var other = new RingLoad(Node(4), perSecond: 300, sizeBytes: 300);
@@ -69,10 +69,10 @@ public class StabilityTests(ITestOutputHelper output) : ClusterTest(output)
         await other.StopAsync();
 
         HistoryAssert.NoViewChange(recorders);
-        Assert.Equal((one.Sent, null), (one.Delivered, one.Broken));
-        Assert.Equal((other.Sent, null), (other.Delivered, other.Broken));
-        await Eventually.HoldsAsync("all messages at each node", DeliveryLimit, () => recorders.All(recorder => recorder.MessageCount == one.Sent + other.Sent),
+        Assert.Equal((one.Sent, null), (one.Delivered, one.Error));
+        Assert.Equal((other.Sent, null), (other.Delivered, other.Error));
+        await Eventually.HoldsAsync("all messages at each node", DeliveryTimeout, () => recorders.All(recorder => recorder.MessageCount == one.Sent + other.Sent),
             () => $"{one.Sent + other.Sent} sent; {string.Join(", ", recorders.Select(recorder => recorder.MessageCount))}");
-        HistoryAssert.Holds(recorders);
+        HistoryAssert.InvariantsHold(recorders);
     }
 }

@@ -10,41 +10,41 @@ namespace Membership.EndToEnd;
 public sealed partial class TwoNodeDocumentTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const string Authority = "authority";
-    private static readonly TimeSpan CommandLimit = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan EventuallyLimit = TimeSpan.FromSeconds(40);
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(40);
 
     private readonly Dictionary<string, DaemonProcess> _services = [];
 
     [RootFact]
-    public async Task Every_file_and_command_of_the_document_works_as_written()
+    public async Task Files_and_commands_in_the_two_node_manual_work_as_written()
     {
-        Prepare(new ClusterPlan { Nodes = 2, Strangers = 1, ClusterName = "web" });
+        Prepare(new ClusterPlan { Nodes = 2, ExternalHosts = 1, ClusterName = "web" });
         foreach (var machine in new[] { Authority, "n1", "n2", "witness" }) Directory.CreateDirectory(Path.Combine(FolderOf(machine), "etc"));
         var document = await File.ReadAllTextAsync(Path.Combine(DaemonProgram.RepositoryRoot, "docs", "operating", "two-node.md"));
         var run = 0;
-        foreach (Match block in Fence().Matches(document))
+        foreach (Match block in CodeBlock().Matches(document))
         {
             var info = block.Groups["info"].Value.Split(' ');
-            var machines = Value(info, "on").Split(',');
+            var machines = GetAnnotation(info, "on").Split(',');
             foreach (var machine in machines)
             {
-                var text = For(machine, block.Groups["text"].Value);
-                if (info[0] == "yaml") await File.WriteAllTextAsync(For(machine, Value(info, "file")), text);
+                var text = MapToTestHost(machine, block.Groups["text"].Value);
+                if (info[0] == "yaml") await File.WriteAllTextAsync(MapToTestHost(machine, GetAnnotation(info, "file")), text);
                 else if (info.Contains("service")) Start(machine, text);
-                else await RunAsync(machine, text, isEventual: info.Contains("eventually"));
+                else await RunAsync(machine, text, retryUntilSuccess: info.Contains("eventually"));
                 run++;
             }
         }
 
         Assert.Equal(11, run); // A code block without annotations would not be run.
-        Assert.Equal(run, Fence().Matches(document).Sum(block => Value(block.Groups["info"].Value.Split(' '), "on").Split(',').Length));
+        Assert.Equal(run, CodeBlock().Matches(document).Sum(block => GetAnnotation(block.Groups["info"].Value.Split(' '), "on").Split(',').Length));
         Assert.DoesNotContain(document.Split('\n'), line => line is "```sh" or "```yaml" or "```bash");
         Assert.All(["n1", "n2"], (string node) => Assert.Contains("heuristics: all commands succeeded", _services[node].Log, StringComparison.Ordinal));
         Assert.All(_services, service => Assert.True(service.Value.IsRunning, $"{service.Key}: {service.Value.Log}"));
     }
 
     /// <inheritdoc/>
-    protected override void BeforeCluster()
+    protected override void BeforeClusterDisposal()
     {
         foreach (var (machine, service) in _services)
         {
@@ -60,13 +60,13 @@ public sealed partial class TwoNodeDocumentTests(ITestOutputHelper output) : Clu
         _services.Add(machine, DaemonProcess.StartProgram(DaemonProgram.Daemon, NamespaceOf(machine), Cluster.Errors, words.AsSpan(1)));
     }
 
-    private async Task RunAsync(string machine, string script, bool isEventual)
+    private async Task RunAsync(string machine, string script, bool retryUntilSuccess)
     {
-        var (code, printed, error) = Execute(machine, script);
-        for (var from = Stopwatch.GetTimestamp(); isEventual && code != 0 && Stopwatch.GetElapsedTime(from) < EventuallyLimit; (code, printed, error) = Execute(machine, script))
+        var (code, stdout, error) = Execute(machine, script);
+        for (var from = Stopwatch.GetTimestamp(); retryUntilSuccess && code != 0 && Stopwatch.GetElapsedTime(from) < RetryTimeout; (code, stdout, error) = Execute(machine, script))
             await Task.Delay(TimeSpan.FromMilliseconds(200));
-        Output.WriteLine($"{machine}$ {script}\n{printed}{error}");
-        Assert.True(code == 0, $"{machine}: exit {code}: {script}\n{printed}{error}");
+        Output.WriteLine($"{machine}$ {script}\n{stdout}{error}");
+        Assert.True(code == 0, $"{machine}: exit {code}: {script}\n{stdout}{error}");
         if (machine != Authority) return;
         foreach (var to in new[] { "n1", "n2", "witness" })
         {
@@ -80,12 +80,12 @@ public sealed partial class TwoNodeDocumentTests(ITestOutputHelper output) : Clu
         var root = $"DOTNET_ROOT={DaemonProgram.DotnetRoot}";
         var inFolder = $"cd {Path.Combine(FolderOf(machine), "etc")}\n{script}";
         return NamespaceOf(machine) is { } name
-            ? Command.Execute("ip", CommandLimit, "netns", "exec", name, "env", path, root, "sh", "-euc", inFolder)
-            : Command.Execute("env", CommandLimit, path, root, "sh", "-euc", inFolder);
+            ? Command.Execute("ip", CommandTimeout, "netns", "exec", name, "env", path, root, "sh", "-euc", inFolder)
+            : Command.Execute("env", CommandTimeout, path, root, "sh", "-euc", inFolder);
     }
 
     /// <summary>Replaces the manual's addresses and paths with those of a host in this test.</summary>
-    private string For(string machine, string text) => text
+    private string MapToTestHost(string machine, string text) => text
         .Replace("10.0.0.", "10.98.0.", StringComparison.Ordinal)
         .Replace("/eth0/", "/l0/", StringComparison.Ordinal)
         .Replace("/etc/membership", Path.Combine(FolderOf(machine), "etc"), StringComparison.Ordinal)
@@ -98,13 +98,13 @@ public sealed partial class TwoNodeDocumentTests(ITestOutputHelper output) : Clu
     {
         "n1" => Cluster.Network.Namespace(1),
         "n2" => Cluster.Network.Namespace(2),
-        "witness" => Cluster.Network.Namespace(VirtualNetwork.StrangerFirst),
+        "witness" => Cluster.Network.Namespace(VirtualNetwork.FirstExternalHost),
         _ => null,
     };
 
-    private static string Value(string[] info, string key) =>
+    private static string GetAnnotation(string[] info, string key) =>
         info.FirstOrDefault(word => word.StartsWith($"{key}=", StringComparison.Ordinal))?[(key.Length + 1)..] ?? throw new InvalidDataException($"a code block has no {key}= annotation: {string.Join(' ', info)}");
 
     [GeneratedRegex(@"^```(?<info>(?:sh|yaml) [^\n]+)\n(?<text>.*?)^```$", RegexOptions.Multiline | RegexOptions.Singleline)]
-    private static partial Regex Fence();
+    private static partial Regex CodeBlock();
 }

@@ -6,7 +6,7 @@ namespace Membership.EndToEnd;
 internal sealed class WitnessFixture : IDisposable
 {
     /// <summary>The witness's host number, which is that of the first external host.</summary>
-    public static readonly int Host = VirtualNetwork.StrangerFirst;
+    public static readonly int Host = VirtualNetwork.FirstExternalHost;
 
     private const int Port = 5403;
 
@@ -40,11 +40,11 @@ internal sealed class WitnessFixture : IDisposable
     public static readonly TimeSpan Lease = TimeSpan.FromSeconds(5.28);
 
     /// <summary>The <c>quorum</c> setting for a witness with algorithm ffsplit, which adds one vote to an even number of nodes.</summary>
-    public static string Quorum => QuorumBy("ffsplit");
+    public static string Quorum => QuorumWithAlgorithm("ffsplit");
 
     /// <summary>Returns the <c>quorum</c> setting for a witness with the given algorithm.</summary>
     /// <param name="algorithm">ffsplit or lms.</param>
-    public static string QuorumBy(string algorithm) => $"{{ mode: majority, witness: {{ address: \"{VirtualNetwork.Address(Host)}:{Port}\", algorithm: {algorithm}, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key, timeout: 2s }} }}";
+    public static string QuorumWithAlgorithm(string algorithm) => $"{{ mode: majority, witness: {{ address: \"{VirtualNetwork.Address(Host)}:{Port}\", algorithm: {algorithm}, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key, timeout: 2s }} }}";
 
     /// <summary>The running witness process, or the most recent one.</summary>
     public DaemonProcess Process => _runs[^1];

@@ -10,51 +10,51 @@ public partial class WitnessTests
     /// <summary>Node 1 starts the resource after node 2 has lost power, so node 2 has no record of that start. Node 1 is frozen when node 2 gets the witness's votes.</summary>
     [Trait("Depth", "system")]
     [RootFact]
-    public async Task An_exclusive_resource_waits_for_the_node_that_had_the_votes_while_this_one_had_no_power()
+    public async Task Exclusive_resource_waits_for_the_node_that_had_the_witness_votes_while_this_node_was_off()
     {
         await StartWithWitnessAsync(resource: "{ name: db, type: process, command: [/bin/sleep, \"1000\"], exclusive: true, prefer: [n2] }");
-        await IsAsync(2, "running", "n2");
+        await WaitForDbStateAsync(2, "running", "n2");
         Cluster.Network.PowerOff(2);
-        await Eventually.HoldsAsync("node 1 quorate alone", SettleLimit, () => Recorders[0].Current is { Quorate: true, View.Members.Count: 1 });
+        await Eventually.HoldsAsync("node 1 quorate alone", SettleTimeout, () => Recorders[0].Current is { Quorate: true, View.Members.Count: 1 });
         Command.Run(DaemonProgram.Cli, "node", "confirm-down", "n2", "--socket", Node(1).SocketPath);
-        await IsAsync(1, "running", "n1");
+        await WaitForDbStateAsync(1, "running", "n1");
 
-        int[] frozen = [.. ProgramsOf(1).Where(static program => program.Name is "membershipd" or "membership-keeper").Select(static program => program.Id)];
+        int[] frozen = [.. ProcessesOn(1).Where(static program => program.Name is "membershipd" or "membership-keeper").Select(static program => program.Id)];
         foreach (var process in frozen) Command.Run("kill", "-STOP", $"{process}");
         Cluster.Network.SetCables(2, plugged: true);
         Node(2).Start();
-        Output.WriteLine($"node 2: {await IsAsync(2, "blocked", owner: null, because: "n1")}");
-        await HoldsForAsync(WitnessFixture.Lease, "db runs only on node 1", () => ProgramsOf(1).Any(IsDatabase) && !ProgramsOf(2).Any(IsDatabase));
+        Output.WriteLine($"node 2: {await WaitForDbStateAsync(2, "blocked", owner: null, because: "n1")}");
+        await AssertHoldsForAsync(WitnessFixture.Lease, "db runs only on node 1", () => ProcessesOn(1).Any(IsDatabase) && !ProcessesOn(2).Any(IsDatabase));
 
         // Once node 1 responds again, the cluster recovers without an operator.
         foreach (var process in frozen) Command.Run("kill", "-CONT", $"{process}");
-        await Eventually.HoldsAsync("exactly one running db", TakeOverLimit, () => Why(2)?.GetProperty("state").GetString() == "running" && ProgramsOf(1).Concat(ProgramsOf(2)).Count(IsDatabase) == 1, () => $"{Why(2)}");
+        await Eventually.HoldsAsync("exactly one running db", TakeoverTimeout, () => ExplainDb(2)?.GetProperty("state").GetString() == "running" && ProcessesOn(1).Concat(ProcessesOn(2)).Count(IsDatabase) == 1, () => $"{ExplainDb(2)}");
     }
 
     private static bool IsDatabase((int Id, string Name) program) => program.Name == "sleep";
 
-    private (int Id, string Name)[] ProgramsOf(int node) =>
+    private (int Id, string Name)[] ProcessesOn(int node) =>
     [
         .. Command.Run("ip", "netns", "pids", Cluster.Network.Namespace(node)).Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Select(static id => (int.Parse(id, System.Globalization.CultureInfo.InvariantCulture), Path.GetFileName(new FileInfo($"/proc/{id}/exe").LinkTarget) ?? "")),
     ];
 
     /// <summary>Returns the result of <c>mbr why db</c> on a node, or null if the node does not respond yet.</summary>
-    private JsonElement? Why(int node)
+    private JsonElement? ExplainDb(int node)
     {
-        var told = Command.Execute(DaemonProgram.Cli, "why", "db", "--json", "--socket", Node(node).SocketPath);
-        if (told.Code != 0) return null;
-        using var answer = JsonDocument.Parse(told.Output);
-        return answer.RootElement.Clone();
+        var result = Command.Execute(DaemonProgram.Cli, "why", "db", "--json", "--socket", Node(node).SocketPath);
+        if (result.Code != 0) return null;
+        using var response = JsonDocument.Parse(result.Output);
+        return response.RootElement.Clone();
     }
 
-    private async Task<JsonElement> IsAsync(int node, string state, string? owner, string because = "")
+    private async Task<JsonElement> WaitForDbStateAsync(int node, string state, string? owner, string because = "")
     {
         JsonElement? seen = null;
-        await Eventually.HoldsAsync($"db {state} as node {node} sees it", TakeOverLimit, () => (seen = Why(node)) is { } why && IsSo(why), () => $"{seen}; {Recorders[node - 1].Current?.Reason}");
+        await Eventually.HoldsAsync($"db {state} as node {node} sees it", TakeoverTimeout, () => (seen = ExplainDb(node)) is { } why && Matches(why), () => $"{seen}; {Recorders[node - 1].Current?.Reason}");
         return seen!.Value;   // Not null, because the wait succeeded.
 
-        bool IsSo(JsonElement why) => why.GetProperty("state").GetString() == state && (why.TryGetProperty("owner", out var has) ? has.GetString() : null) == owner
+        bool Matches(JsonElement why) => why.GetProperty("state").GetString() == state && (why.TryGetProperty("owner", out var ownerProperty) ? ownerProperty.GetString() : null) == owner
             && why.GetProperty("decision").GetString()!.Contains(because, StringComparison.Ordinal);   // Every state has a decision text.
     }
 }

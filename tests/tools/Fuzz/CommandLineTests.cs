@@ -17,5 +17,5 @@ public sealed class CommandLineTests
     [InlineData("--seed")]
     [InlineData("--no-such-option")]
     [InlineData("all")]
-    public void A_wrong_word_or_number_ends_with_the_exit_code_of_a_wrong_call(params string[] words) => Assert.Equal(CommandOptions.UsageExit, CommandLine.Main(words));
+    public void Invalid_argument_exits_with_the_usage_error_code(params string[] arguments) => Assert.Equal(CommandOptions.UsageExitCode, CommandLine.Main(arguments));
 }

@@ -11,45 +11,45 @@ public sealed class CorpusTests
 
     [Theory]
     [MemberData(nameof(Targets))]
-    public void No_kept_input_breaks_a_promise(string name)
+    public void No_corpus_input_crashes_a_parser_or_exceeds_its_memory_bound(string name)
     {
         var target = TargetTable.Find(name)!(); // not null: the name comes from TargetTable
-        var judge = new Judge(target);
-        var kept = Corpus.Read(name);
+        var runner = new InputRunner(target);
+        var corpus = Corpus.Read(name);
 
-        Assert.True(kept.Count > 0 || !target.KeepsSeeds);
-        Assert.All(kept, seed =>
+        Assert.True(corpus.Count > 0 || !target.StoresSeedsInCorpus);
+        Assert.All(corpus, seed =>
         {
-            judge.WarmUp(seed.Bytes);
-            Assert.Null(judge.Run(seed.Bytes, out _));
+            runner.WarmUp(seed.Bytes);
+            Assert.Null(runner.Run(seed.Bytes, out _));
         });
     }
 
     [Theory]
     [MemberData(nameof(Targets))]
-    public void What_the_encoders_write_is_kept(string name)
+    public void Corpus_matches_the_current_encoder_output(string name)
     {
         var target = TargetTable.Find(name)!(); // not null: the name comes from TargetTable
-        var kept = Corpus.Read(name).ToDictionary(seed => seed.Name, seed => seed.Bytes);
+        var corpus = Corpus.Read(name).ToDictionary(seed => seed.Name, seed => seed.Bytes);
 
         // After an intended format change, run: dotnet run -c Release --project tests/tools/Fuzz -- --write-corpus tests/tools/Fuzz/corpus
-        if (target.KeepsSeeds) Assert.All(target.Seeds(), seed => Assert.Equal(seed.Bytes, kept[seed.Name]));
+        if (target.StoresSeedsInCorpus) Assert.All(target.Seeds(), seed => Assert.Equal(seed.Bytes, corpus[seed.Name]));
     }
 
     [Theory]
     [MemberData(nameof(Targets))]
-    public void A_short_campaign_finds_nothing(string name)
+    public void Short_fuzzing_campaign_finds_no_failure(string name)
     {
-        var make = TargetTable.Find(name)!; // not null: the name comes from TargetTable
-        var seed = (ulong)FreshSeed.Draw();
+        var createTarget = TargetTable.Find(name)!; // not null: the name comes from TargetTable
+        var seed = (ulong)FreshSeed.Next();
 
-        var result = new Campaign(make, seed, 1, Corpus.Read(name)).Run(make().Weight * 250, null);
+        var result = new Campaign(createTarget, seed, 1, Corpus.Read(name)).Run(createTarget().Weight * 250, null);
 
         Assert.Empty(result.Failures.Select(failure => $"{failure.Kind}: {failure.Text}: {Convert.ToHexStringLower(failure.Input)}; replay: --target {name} --seed {seed} --block {failure.Block}"));
     }
 
     [Fact]
-    public void Every_folder_of_the_corpus_belongs_to_a_target()
+    public void Every_corpus_directory_belongs_to_a_fuzz_target()
     {
         var folders = Directory.GetFiles(Corpus.Directory, "*", SearchOption.AllDirectories).Select(file => Path.GetRelativePath(Corpus.Directory, Path.GetDirectoryName(file)!)).Distinct(); // not null: every file has a directory
 

@@ -7,46 +7,46 @@ namespace Membership.Fuzz;
 public sealed class EngineTests
 {
     [Fact]
-    public void A_crash_is_found_and_shrunk_to_the_bytes_that_matter()
+    public void Crash_is_detected_and_its_input_is_minimized()
     {
-        var failure = Assert.Single(Run(new Broken(input => input.IndexOf((byte)0x7f) >= 0 ? throw new InvalidOperationException("0x7f") : 0)).Failures);
+        var failure = Assert.Single(Run(new FaultyTarget(input => input.IndexOf((byte)0x7f) >= 0 ? throw new InvalidOperationException("0x7f") : 0)).Failures);
 
         Assert.Equal("crash", failure.Kind);
         Assert.Equal([0x7f], failure.Input);
     }
 
     [Fact]
-    public void Memory_that_grows_with_what_a_message_claims_is_found()
+    public void Allocation_proportional_to_a_declared_length_is_detected()
     {
-        var failure = Assert.Single(Run(new Broken(input => input.Length > 1 && input[0] > 200 ? new byte[input[0] * 100].Length * 0 : 0)).Failures);
+        var failure = Assert.Single(Run(new FaultyTarget(input => input.Length > 1 && input[0] > 200 ? new byte[input[0] * 100].Length * 0 : 0)).Failures);
 
         Assert.Equal("allocation", failure.Kind);
         Assert.True(failure.Input.Length <= 2);
     }
 
     [Fact]
-    public void A_reason_that_is_hardly_ever_met_makes_a_campaign_void()
+    public void Campaign_is_void_if_an_expected_outcome_is_rarely_reached()
     {
-        var result = Run(new Broken(_ => 0, "always", "never"));
+        var result = Run(new FaultyTarget(_ => 0, "always", "never"));
 
         Assert.Empty(result.Failures);
         Assert.True(result.IsVoid);
-        Assert.Equal(["never"], result.Rare);
+        Assert.Equal(["never"], result.RareOutcomes);
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_hang_is_told_with_the_very_input_that_does_not_end(bool isStateful)
+    public void Hang_is_reported_with_the_exact_input_that_caused_it(bool isStateful)
     {
         // The hanging execution is neither the first of a block nor one at which the deadline is checked, because those could be reported correctly by accident.
-        const int Before = (2 * Campaign.BlockExecutions) + 101;
-        var (clock, calls, stuck) = (new Clock(), 0, Array.Empty<byte>());
+        const int ExecutionsBeforeHang = (2 * Campaign.BlockExecutions) + 101;
+        var (clock, calls, hangingInput) = (new ManualClock(), 0, Array.Empty<byte>());
         var release = new ManualResetEventSlim();
-        var target = new Broken(input =>
+        var target = new FaultyTarget(input =>
         {
-            if (calls++ != Broken.WarmUpRuns + Before) return 0;
-            stuck = input.ToArray();
+            if (calls++ != FaultyTarget.WarmUpRuns + ExecutionsBeforeHang) return 0;
+            hangingInput = input.ToArray();
             clock.Now += TimeSpan.FromSeconds(3).Ticks;
             release.Wait();
             return 0;
@@ -57,16 +57,16 @@ public sealed class EngineTests
         release.Set();   // lets the blocked worker thread finish
 
         Assert.Equal(("hang", "did not finish within 2 s", 2L), (failure.Kind, failure.Text, failure.Block));
-        Assert.Equal(stuck, failure.Input);
+        Assert.Equal(hangingInput, failure.Input);
     }
 
     [Fact]
-    public void The_same_seed_makes_the_same_inputs_on_any_number_of_threads()
+    public void Same_seed_generates_the_same_inputs_with_any_number_of_threads()
     {
-        ulong Sum(int jobs)
+        ulong SumInputHashes(int jobs)
         {
             var sum = 0UL;
-            var result = new Campaign(() => new Broken(input =>
+            var result = new Campaign(() => new FaultyTarget(input =>
             {
                 var hash = 14695981039346656037UL;
                 foreach (var one in input) hash = (hash ^ one) * 1099511628211;
@@ -78,21 +78,21 @@ public sealed class EngineTests
         }
 
         // Each thread runs the seed input twice to warm up, so the second thread adds two more seed hashes to the sum.
-        var (one, again, two) = (Sum(1), Sum(1), Sum(2));
+        var (one, again, two) = (SumInputHashes(1), SumInputHashes(1), SumInputHashes(2));
 
         Assert.Equal(one, again);
-        Assert.Equal(unchecked(two - one), unchecked(Warm() * 2));
+        Assert.Equal(unchecked(two - one), unchecked(HashSeedInput() * 2));
 
-        ulong Warm()
+        ulong HashSeedInput()
         {
             var hash = 14695981039346656037UL;
-            foreach (var one in Broken.Seed) hash = (hash ^ one) * 1099511628211;
+            foreach (var one in FaultyTarget.Seed) hash = (hash ^ one) * 1099511628211;
             return hash;
         }
     }
 
     [Fact]
-    public void Hex_files_keep_every_byte_and_may_have_comments()
+    public void Hex_corpus_files_round_trip_every_byte_and_allow_comments()
     {
         byte[] bytes = [.. Enumerable.Range(0, 300).Select(i => (byte)i)];
         var file = Path.GetTempFileName();
@@ -113,7 +113,7 @@ public sealed class EngineTests
 
     private delegate int Parse(ReadOnlySpan<byte> input);
 
-    private sealed class Broken(Parse parse, params string[] reasons) : Target
+    private sealed class FaultyTarget(Parse parse, params string[] reasons) : Target
     {
         /// <summary>The number of warm-up runs of the single seed input before a campaign starts.</summary>
         public const int WarmUpRuns = 2;
@@ -122,7 +122,7 @@ public sealed class EngineTests
 
         public override string Name => "test/broken";
 
-        public override IReadOnlyList<string> Reasons { get; } = reasons.Length == 0 ? ["read"] : reasons;
+        public override IReadOnlyList<string> Outcomes { get; } = reasons.Length == 0 ? ["read"] : reasons;
 
         public bool HasState { get; init; }
 
@@ -134,7 +134,7 @@ public sealed class EngineTests
     }
 
     /// <summary>A clock that advances only when a test sets it.</summary>
-    private sealed class Clock : TimeProvider
+    private sealed class ManualClock : TimeProvider
     {
         private long _now = 1;
 

@@ -12,8 +12,8 @@ internal static class CommandLine
     private const int JobsMax = 1024;
     private const ulong SecondsMax = 365 * 24 * 3600;
 
-    private static readonly string[] WithValue = ["target", "executions", "seconds", "jobs", "seed", "keep", "replay", "block", "write-corpus"];
-    private static readonly string[] Alone = ["json", "list"];
+    private static readonly string[] ValueOptions = ["target", "executions", "seconds", "jobs", "seed", "keep", "replay", "block", "write-corpus"];
+    private static readonly string[] FlagOptions = ["json", "list"];
 
     private const string Help = """
         --target NAME|all [--executions N | --seconds S] [--jobs J] [--seed B] [--json] [--keep DIR]
@@ -25,30 +25,30 @@ internal static class CommandLine
         exit code: 0 only if nothing failed and every outcome of every target was reached at least 100 times (otherwise the campaign is void)
         """;
 
-    public static int Main(string[] args) => CommandOptions.Run(args, WithValue, Alone, Help, Run);
+    public static int Main(string[] args) => CommandOptions.Run(args, ValueOptions, FlagOptions, Help, Run);
 
     private static int Run(CommandOptions options)
     {
-        if (options.Has("list")) return List();
-        if (options.Text("write-corpus") is { } folder)
+        if (options.Has("list")) return ListTargets();
+        if (options.GetString("write-corpus") is { } folder)
         {
-            foreach (var make in TargetTable.All) Console.WriteLine($"{make().Name}: {Corpus.Write(folder, make())} seeds");
+            foreach (var createTarget in TargetTable.All) Console.WriteLine($"{createTarget().Name}: {Corpus.Write(folder, createTarget())} seeds");
             return 0;
         }
 
-        var name = options.Text("target") ?? "all";
-        List<Func<Target>> targets = [.. TargetTable.All.Where(make => name == "all" || make().Name == name || make().Name.StartsWith(name + "/", StringComparison.Ordinal))];
+        var name = options.GetString("target") ?? "all";
+        List<Func<Target>> targets = [.. TargetTable.All.Where(createTarget => name == "all" || createTarget().Name == name || createTarget().Name.StartsWith(name + "/", StringComparison.Ordinal))];
         if (targets.Count == 0) throw new UsageException($"--target {name}: unknown target; use --list to show all targets");
-        if (options.Text("replay") is { } file) return Replay(targets[0](), Corpus.ReadFile(file));
-        return Many(targets, options);
+        if (options.GetString("replay") is { } file) return Replay(targets[0](), Corpus.ReadFile(file));
+        return RunCampaigns(targets, options);
     }
 
-    private static int List()
+    private static int ListTargets()
     {
-        foreach (var make in TargetTable.All)
+        foreach (var createTarget in TargetTable.All)
         {
-            var target = make();
-            Console.WriteLine($"{target.Name}: {string.Join(", ", target.Reasons)}");
+            var target = createTarget();
+            Console.WriteLine($"{target.Name}: {string.Join(", ", target.Outcomes)}");
         }
 
         return 0;
@@ -56,44 +56,44 @@ internal static class CommandLine
 
     private static int Replay(Target target, byte[] input)
     {
-        var judge = new Judge(target);
-        judge.WarmUp(input);
-        var verdict = judge.Run(input, out var reason);
-        Console.WriteLine(verdict is { } wrong ? $"{wrong.Kind}: {wrong.Text}" : $"{target.Reasons[reason]}, {judge.AllocatedMax} bytes allocated for an input of {input.Length} bytes");
-        return verdict is null ? 0 : 1;
+        var runner = new InputRunner(target);
+        runner.WarmUp(input);
+        var violation = runner.Run(input, out var reason);
+        Console.WriteLine(violation is { } found ? $"{found.Kind}: {found.Text}" : $"{target.Outcomes[reason]}, {runner.AllocatedMax} bytes allocated for an input of {input.Length} bytes");
+        return violation is null ? 0 : 1;
     }
 
-    private static int Many(List<Func<Target>> targets, CommandOptions options)
+    private static int RunCampaigns(List<Func<Target>> targets, CommandOptions options)
     {
-        var seed = options.Number("seed", 1);
-        var jobs = options.Count("jobs", 1, min: 1, JobsMax);
-        var seconds = options.Has("seconds") ? options.Number("seconds", 0, max: SecondsMax) : (ulong?)null;
-        var executions = options.Number("executions", seconds is null ? 2_000_000 : ulong.MaxValue >> 2, max: ulong.MaxValue >> 2);
-        var block = options.Has("block") ? (long)options.Number("block", 0, max: long.MaxValue / Campaign.BlockExecutions) : (long?)null;
-        var weights = targets.Sum(make => make().Weight);
+        var seed = options.GetUInt64("seed", 1);
+        var jobs = options.GetInt32("jobs", 1, min: 1, JobsMax);
+        var seconds = options.Has("seconds") ? options.GetUInt64("seconds", 0, max: SecondsMax) : (ulong?)null;
+        var executions = options.GetUInt64("executions", seconds is null ? 2_000_000 : ulong.MaxValue >> 2, max: ulong.MaxValue >> 2);
+        var block = options.Has("block") ? (long)options.GetUInt64("block", 0, max: long.MaxValue / Campaign.BlockExecutions) : (long?)null;
+        var weights = targets.Sum(createTarget => createTarget().Weight);
         var watch = Stopwatch.StartNew();
         var results = new List<TargetResult>();
         Console.WriteLine($"fuzzer: {targets.Count} targets, seed {seed}, {jobs} jobs");
-        foreach (var make in targets)
+        foreach (var createTarget in targets)
         {
-            var target = make();
+            var target = createTarget();
             var share = (double)target.Weight / weights;
-            var campaign = new Campaign(make, seed, jobs, Corpus.Read(target.Name));
+            var campaign = new Campaign(createTarget, seed, jobs, Corpus.Read(target.Name));
             var result = block is { } one
                 ? campaign.RunBlock(one)
                 : campaign.Run((long)Math.Ceiling(executions * share), seconds is { } s ? TimeSpan.FromSeconds(s * share) : null);
             results.Add(result);
-            Tell(result, options.Has("json"));
-            Keep(result, options.Text("keep") ?? "fuzz-failures", seed);
+            PrintResult(result, options.Has("json"));
+            SaveFailingInputs(result, options.GetString("keep") ?? "fuzz-failures", seed);
             if (result.Failures.Exists(failure => failure.Kind == "hang")) break;
         }
 
-        return Sum(results, watch.Elapsed, options.Has("json"));
+        return PrintSummary(results, watch.Elapsed, options.Has("json"));
     }
 
-    private static void Tell(TargetResult result, bool json)
+    private static void PrintResult(TargetResult result, bool json)
     {
-        var hits = result.Reasons.Select((reason, index) => (reason, hits: result.Hits[index])).ToList();
+        var hits = result.Outcomes.Select((reason, index) => (reason, hits: result.Hits[index])).ToList();
         if (json)
         {
             Console.WriteLine(JsonSerializer.Serialize(new
@@ -113,10 +113,10 @@ internal static class CommandLine
             CultureInfo.InvariantCulture,
             $"{result.Name,-24} {result.Executions,10} executions {result.Rate,9:F0}/s per core {result.AllocatedMax,8} B at most   {string.Join(", ", hits.Select(each => $"{each.reason} {each.hits}"))}"));
         foreach (var failure in result.Failures) Console.WriteLine($"  FAILED {failure.Kind}: {failure.Text}\n    input: {Convert.ToHexStringLower(failure.Input)} (block {failure.Block})");
-        if (result.IsVoid) Console.WriteLine($"  VOID: outcomes reached fewer than {TargetResult.HitsMin} times: {string.Join(", ", result.Rare)}");
+        if (result.IsVoid) Console.WriteLine($"  VOID: outcomes reached fewer than {TargetResult.HitsMin} times: {string.Join(", ", result.RareOutcomes)}");
     }
 
-    private static void Keep(TargetResult result, string folder, ulong seed)
+    private static void SaveFailingInputs(TargetResult result, string folder, ulong seed)
     {
         for (var i = 0; i < result.Failures.Count; i++)
         {
@@ -128,16 +128,16 @@ internal static class CommandLine
         }
     }
 
-    private static int Sum(List<TargetResult> results, TimeSpan elapsed, bool json)
+    private static int PrintSummary(List<TargetResult> results, TimeSpan elapsed, bool json)
     {
         var executions = results.Sum(result => result.Executions);
-        var rate = executions / Math.Max(results.Sum(result => result.Processor.TotalSeconds), 1e-6);
+        var rate = executions / Math.Max(results.Sum(result => result.CpuTime.TotalSeconds), 1e-6);
         var slow = results.Where(result => result.RateMin > 0 && result.Rate < result.RateMin).Select(result => result.Name).ToList();
-        var (failed, empty) = (results.Count(result => result.Failures.Count > 0), results.Count(result => result.Failures.Count == 0 && result.IsVoid));
+        var (failed, voidCount) = (results.Count(result => result.Failures.Count > 0), results.Count(result => result.Failures.Count == 0 && result.IsVoid));
         if (slow.Count > 0 && !json) Console.WriteLine($"slower than expected (not a failure, because speed depends on the host): {string.Join(", ", slow)}");
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"fuzzer: {executions} executions in {elapsed.TotalSeconds:F0} s ({rate:F0}/s per core), {results.Count(result => result.IsWell)} targets well, {failed} failed, {empty} void"));
-        return results.TrueForAll(result => result.IsWell) ? 0 : 1;
+            $"fuzzer: {executions} executions in {elapsed.TotalSeconds:F0} s ({rate:F0}/s per core), {results.Count(result => result.HasPassed)} targets well, {failed} failed, {voidCount} void"));
+        return results.TrueForAll(result => result.HasPassed) ? 0 : 1;
     }
 }

@@ -127,13 +127,13 @@ public readonly record struct Step(long At, StepKind Kind, int A, int B, long Va
     public bool IsSubmit => Kind is StepKind.SubmitAgreed or StepKind.SubmitSafe;
 
     /// <summary>Whether this step is an action of a client's group session.</summary>
-    public bool IsOfSession => Kind is StepKind.GroupJoin or StepKind.GroupLeave or StepKind.SessionEnd or StepKind.GroupSendAgreed or StepKind.GroupSendSafe;
+    public bool IsSessionAction => Kind is StepKind.GroupJoin or StepKind.GroupLeave or StepKind.SessionEnd or StepKind.GroupSendAgreed or StepKind.GroupSendSafe;
 
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
-        $"{At / 1e6,10:F1} ms  {Kind} {Who} {(IsOfSession ? $"session {B}, {Value}" : IsSubmit ? $"{Value} bytes x {B}" : $"value {Value} for {Duration / 1e6:F0} ms")}");
+        $"{At / 1e6,10:F1} ms  {Kind} {TargetText} {(IsSessionAction ? $"session {B}, {Value}" : IsSubmit ? $"{Value} bytes x {B}" : $"value {Value} for {Duration / 1e6:F0} ms")}");
 
-    private string Who => Kind switch
+    private string TargetText => Kind switch
     {
         StepKind.Partition or StepKind.CutAtInstall => $"set {Convert.ToString(A, 2)}",
         StepKind.LossWhileBehind => $"{A + 1}, set {Convert.ToString(B, 2)}",
@@ -155,91 +155,91 @@ public static class Plan
     private const long Millisecond = 1_000_000;
 
     /// <summary>The step kinds that inject faults.</summary>
-    public static readonly StepKind[] Faults = [.. Enum.GetValues<StepKind>().Where(kind => kind is not (StepKind.SubmitAgreed or StepKind.SubmitSafe) && !new Step(0, kind, 0, 0, 0, 0).IsOfSession)];
+    public static readonly StepKind[] Faults = [.. Enum.GetValues<StepKind>().Where(kind => kind is not (StepKind.SubmitAgreed or StepKind.SubmitSafe) && !new Step(0, kind, 0, 0, 0, 0).IsSessionAction)];
 
-    public static IReadOnlyList<Step> Draw(Swarm swarm, ulong seed)
+    public static IReadOnlyList<Step> Generate(SwarmSettings swarm, ulong seed)
     {
         var random = new SeededRandom(seed).Fork(8);
         var steps = new List<Step>();
-        DrawFaults(steps, swarm, random.Fork(1));
-        DrawLoad(steps, swarm, random.Fork(2));
-        DrawSessions(steps, swarm, random.Fork(3));
+        GenerateFaults(steps, swarm, random.Fork(1));
+        GenerateLoad(steps, swarm, random.Fork(2));
+        GenerateSessionActions(steps, swarm, random.Fork(3));
         return [.. steps.OrderBy(step => step.At)];
     }
 
-    private static void DrawFaults(List<Step> steps, Swarm swarm, SeededRandom random)
+    private static void GenerateFaults(List<Step> steps, SwarmSettings swarm, SeededRandom random)
     {
-        var end = (long)Swarm.FaultyTime.TotalNanoseconds;
+        var end = (long)SwarmSettings.FaultPhaseDuration.TotalNanoseconds;
         var at = random.Between(0, 3 * Second);
         while (at < end)
         {
-            var kind = swarm.Kinds[random.Next(swarm.Kinds.Count)];
-            var step = DrawFault(at, kind, swarm, random);
+            var kind = swarm.FaultKinds[random.Next(swarm.FaultKinds.Count)];
+            var step = GenerateFault(at, kind, swarm, random);
             steps.Add(step with { Duration = Math.Min(step.Duration, end - at) });
-            at += (long)(-Math.Log(1 - random.NextDouble()) * swarm.FaultEvery);
+            at += (long)(-Math.Log(1 - random.NextDouble()) * swarm.FaultInterval);
         }
     }
 
-    private static Step DrawFault(long at, StepKind kind, Swarm swarm, SeededRandom random)
+    private static Step GenerateFault(long at, StepKind kind, SwarmSettings swarm, SeededRandom random)
     {
         var nodes = swarm.World.Nodes;
         var token = (long)swarm.World.Token.TotalNanoseconds;
         var a = random.Next(nodes);
         var b = (a + 1 + random.Next(Math.Max(1, nodes - 1))) % nodes;
         var brief = (long)random.LogBetween(Millisecond, 2 * token);
-        var any = (long)random.LogBetween(10 * Millisecond, 15 * Second);
-        if (swarm.HasShortCuts && random.Chance(0.6)) any = AboutLease(swarm, random);
-        if (swarm.World.Power is not null && random.Chance(0.5)) any = random.Between(2 * Second, 30 * Second);   // long enough for a node to be fenced
+        var faultDuration = (long)random.LogBetween(10 * Millisecond, 15 * Second);
+        if (swarm.HasLeaseLengthFaults && random.Chance(0.6)) faultDuration = PickDurationNearLease(swarm, random);
+        if (swarm.World.Power is not null && random.Chance(0.5)) faultDuration = random.Between(2 * Second, 30 * Second);   // long enough for a node to be fenced
         return kind switch
         {
-            StepKind.CutAtInstall => new Step(at, kind, 1 + random.Next((1 << nodes) - 2), 0, (long)random.LogBetween(Millisecond, 2 * token), Math.Max(any, Second)),
-            StepKind.LossWhileBehind => new Step(at, kind, a, random.Next(1 << nodes), AboutLease(swarm, random), 15 * Second),
-            StepKind.LastFramesLost => new Step(at, kind, a, 0, (long)random.LogBetween(10 * Millisecond, 200 * Millisecond), Math.Max(any, Second)),
-            StepKind.Partition => new Step(at, kind, 1 + random.Next((1 << nodes) - 2), 0, 0, any),
-            StepKind.ThreeWaySplit => Split(at, nodes, any, random),
-            StepKind.LinkDown => new Step(at, kind, a, random.Next(swarm.World.Links), 0, any),
+            StepKind.CutAtInstall => new Step(at, kind, 1 + random.Next((1 << nodes) - 2), 0, (long)random.LogBetween(Millisecond, 2 * token), Math.Max(faultDuration, Second)),
+            StepKind.LossWhileBehind => new Step(at, kind, a, random.Next(1 << nodes), PickDurationNearLease(swarm, random), 15 * Second),
+            StepKind.LastFramesLost => new Step(at, kind, a, 0, (long)random.LogBetween(10 * Millisecond, 200 * Millisecond), Math.Max(faultDuration, Second)),
+            StepKind.Partition => new Step(at, kind, 1 + random.Next((1 << nodes) - 2), 0, 0, faultDuration),
+            StepKind.ThreeWaySplit => GenerateThreeWaySplit(at, nodes, faultDuration, random),
+            StepKind.LinkDown => new Step(at, kind, a, random.Next(swarm.World.Links), 0, faultDuration),
             StepKind.Flap => new Step(at, kind, a, 0, random.Between(2, 8), random.Between(Second, 16 * Second)),
             StepKind.Crash or StepKind.CrashWithoutDisk or StepKind.Leave or StepKind.CrashAll =>
-                new Step(at, kind, a, 0, 0, random.Chance(0.3) ? random.Between(0, 100 * Millisecond) : any),
+                new Step(at, kind, a, 0, 0, random.Chance(0.3) ? random.Between(0, 100 * Millisecond) : faultDuration),
             StepKind.DaemonRestart => new Step(at, kind, a, 0, 0, (long)random.LogBetween(Millisecond, 3 * swarm.World.LinkDown.TotalNanoseconds)),
             StepKind.OrderlyRestart => new Step(at, kind, a, 0, 0, (long)random.LogBetween(20 * Millisecond, 14 * Second)),
             StepKind.KeeperDeath => new Step(at, kind, a, 0, random.Chance(0.3) ? 1 : 0, (long)random.LogBetween(100 * Millisecond, 6 * Second)),
             StepKind.WitnessHang => new Step(at, kind, a, 0, 0, random.Between(Second, 25 * Second)),
             StepKind.WitnessRestart => new Step(at, kind, a, 0, random.Chance(0.4) ? 1 : 0, 0),
-            StepKind.Pause => new Step(at, kind, a, 0, 0, random.Chance(0.6) ? OrAlmostLong(brief, swarm) : any),
-            StepKind.Slow => new Step(at, kind, a, 0, (long)random.LogBetween(Millisecond, 40 * Millisecond), any),
-            StepKind.LossBurst => new Step(at, kind, 0, 0, random.Between(50, 600), Math.Min(any, 4 * Second)),
-            StepKind.PathShrinks => new Step(at, kind, 0, 0, random.Between(1260, 1472), any),
-            StepKind.Garbage => new Step(at, kind, a, b, random.Between(1, 200), any),
+            StepKind.Pause => new Step(at, kind, a, 0, 0, random.Chance(0.6) ? PickPauseDuration(brief, swarm) : faultDuration),
+            StepKind.Slow => new Step(at, kind, a, 0, (long)random.LogBetween(Millisecond, 40 * Millisecond), faultDuration),
+            StepKind.LossBurst => new Step(at, kind, 0, 0, random.Between(50, 600), Math.Min(faultDuration, 4 * Second)),
+            StepKind.PathShrinks => new Step(at, kind, 0, 0, random.Between(1260, 1472), faultDuration),
+            StepKind.Garbage => new Step(at, kind, a, b, random.Between(1, 200), faultDuration),
             StepKind.ReplayBurst => new Step(at, kind, 0, 0, random.Between(1, 200), 0),
-            _ => new Step(at, kind, a, b, 0, any),
+            _ => new Step(at, kind, a, b, 0, faultDuration),
         };
     }
 
     /// <summary>Returns a duration close to the lease: long enough for a view to form without the partitioned node, which may still return before its lease expires.</summary>
-    private static long AboutLease(Swarm swarm, SeededRandom random) => (long)(swarm.World.LinkDown.TotalNanoseconds * (0.9 + random.NextDouble()));
+    private static long PickDurationNearLease(SwarmSettings swarm, SeededRandom random) => (long)(swarm.World.LinkDown.TotalNanoseconds * (0.9 + random.NextDouble()));
 
     /// <summary>Replaces half of the brief pauses with one near the threshold for a long pause. The other nodes have then just moved on, while the paused node still processes the datagrams in its socket.</summary>
-    private static long OrAlmostLong(long brief, Swarm swarm) =>
+    private static long PickPauseDuration(long brief, SwarmSettings swarm) =>
         brief % 2 == 0 ? (long)(swarm.World.LinkDown.TotalNanoseconds * (0.6 + (0.6 * (brief / 2 % 1000) / 1000))) : brief;
 
-    private static Step Split(long at, int nodes, long duration, SeededRandom random)
+    private static Step GenerateThreeWaySplit(long at, int nodes, long duration, SeededRandom random)
     {
         var (first, second) = (0, 0);
         for (var node = 0; node < nodes; node++)
         {
-            var side = random.Next(3);
-            if (side == 0) first |= 1 << node;
-            if (side == 1) second |= 1 << node;
+            var partition = random.Next(3);
+            if (partition == 0) first |= 1 << node;
+            if (partition == 1) second |= 1 << node;
         }
         return new Step(at, StepKind.ThreeWaySplit, first, second, 0, duration);
     }
 
-    private static void DrawLoad(List<Step> steps, Swarm swarm, SeededRandom random)
+    private static void GenerateLoad(List<Step> steps, SwarmSettings swarm, SeededRandom random)
     {
-        var end = (long)Swarm.FaultyTime.TotalNanoseconds;
+        var end = (long)SwarmSettings.FaultPhaseDuration.TotalNanoseconds;
         var huge = 0;
-        for (var at = Second / 2; at < end; at += (long)(-Math.Log(1 - random.NextDouble()) * 1e9 / swarm.Rate))
+        for (var at = Second / 2; at < end; at += (long)(-Math.Log(1 - random.NextDouble()) * 1e9 / swarm.MessageRate))
         {
             var kind = random.Chance(swarm.SafeShare) ? StepKind.SubmitSafe : StepKind.SubmitAgreed;
             var size = random.Between(1, 400);
@@ -251,18 +251,18 @@ public static class Plan
         }
     }
 
-    private static void DrawSessions(List<Step> steps, Swarm swarm, SeededRandom random)
+    private static void GenerateSessionActions(List<Step> steps, SwarmSettings swarm, SeededRandom random)
     {
-        var end = (long)Swarm.FaultyTime.TotalNanoseconds;
+        var end = (long)SwarmSettings.FaultPhaseDuration.TotalNanoseconds;
         for (var at = Second / 4; at < end; at += (long)(-Math.Log(1 - random.NextDouble()) * 1e9 / swarm.GroupRate))
         {
-            var (node, session) = (random.Next(swarm.World.Nodes), random.Next(Swarm.Sessions));
-            var draw = random.NextDouble();
+            var (node, session) = (random.Next(swarm.World.Nodes), random.Next(SwarmSettings.Sessions));
+            var roll = random.NextDouble();
             var size = random.Chance(swarm.LargeShare) ? (long)random.LogBetween(1_500, 200_000) : random.Between(0, 300);
-            steps.Add(draw switch
+            steps.Add(roll switch
             {
-                < 0.15 => new Step(at, StepKind.GroupJoin, node, session, random.Next(Swarm.Groups), 0),
-                < 0.22 => new Step(at, StepKind.GroupLeave, node, session, random.Next(Swarm.Groups), 0),
+                < 0.15 => new Step(at, StepKind.GroupJoin, node, session, random.Next(SwarmSettings.Groups), 0),
+                < 0.22 => new Step(at, StepKind.GroupLeave, node, session, random.Next(SwarmSettings.Groups), 0),
                 < 0.25 => new Step(at, StepKind.SessionEnd, node, session, 0, 0),
                 _ => new Step(at, random.Chance(swarm.SafeShare) ? StepKind.GroupSendSafe : StepKind.GroupSendAgreed, node, session, size, 0),
             });

@@ -8,8 +8,8 @@ namespace Membership.Simulation;
 /// <summary>The simulator's entry point. Runs campaigns and single seeds, minimizes failing runs, and prints the table of costs by ring size.</summary>
 internal static class CommandLine
 {
-    private static readonly string[] WithValue = ["seeds", "first", "base", "jobs", "minutes", "cpu", "failures", "skip", "nodes", "seed", "keep", "shrink", "soak", "budget", "trace-from"];
-    private static readonly string[] Alone = ["trace", "table", "speed", "contention", "no-contention", "owners", "no-owners", "fencing", "no-fencing"];
+    private static readonly string[] ValueOptions = ["seeds", "first", "base", "jobs", "minutes", "cpu", "failures", "skip", "nodes", "seed", "keep", "shrink", "soak", "budget", "trace-from"];
+    private static readonly string[] FlagOptions = ["trace", "table", "speed", "contention", "no-contention", "owners", "no-owners", "fencing", "no-fencing"];
 
     private const string Help = """
         --seeds N [--first S] [--base B] [--jobs J] [--minutes M] [--cpu SECONDS] [--failures F] [--skip 1,2,3] [--nodes K]
@@ -26,83 +26,83 @@ internal static class CommandLine
         --table                                                                  print token rotation and view change times for rings of 2 to 32 nodes
         """;
 
-    public static int Main(string[] args) => CommandOptions.Run(args, WithValue, Alone, Help, Run);
+    public static int Main(string[] args) => CommandOptions.Run(args, ValueOptions, FlagOptions, Help, Run);
 
     private static int Run(CommandOptions options)
     {
         if (options.Has("table"))
         {
-            Console.WriteLine(RingTable.Measure());
+            Console.WriteLine(RingCostTable.Measure());
             return 0;
         }
         if (options.Has("speed"))
         {
-            Console.WriteLine(ReferenceCase.Measure());
+            Console.WriteLine(SpeedBenchmark.Measure());
             return 0;
         }
         if (options.Has("soak"))
         {
-            return SoakCommand.Run(options, options.Has("seed") ? [options.Number("seed", 0)] : Seeds(options, options.Number("seeds", 1)));
+            return SoakCommand.Run(options, options.Has("seed") ? [options.GetUInt64("seed", 0)] : GenerateSeeds(options, options.GetUInt64("seeds", 1)));
         }
-        var shape = new Shape(options.Count("nodes", 5, min: 1, NodeTable.Max), Wants(options, "contention"), Wants(options, "owners"), Wants(options, "fencing"));
-        if (options.Has("shrink")) return Shrink(options.Number("shrink", 0), shape);
-        return options.Has("seed") ? One(options, shape) : Many(options, shape);
+        var runOptions = new RunOptions(options.GetInt32("nodes", 5, min: 1, NodeTable.Max), ParseToggle(options, "contention"), ParseToggle(options, "owners"), ParseToggle(options, "fencing"));
+        if (options.Has("shrink")) return Shrink(options.GetUInt64("shrink", 0), runOptions);
+        return options.Has("seed") ? RunSingleSeed(options, runOptions) : RunCampaign(options, runOptions);
     }
 
-    private static bool? Wants(CommandOptions options, string name) => options.Has(name) ? true : options.Has($"no-{name}") ? false : null;
+    private static bool? ParseToggle(CommandOptions options, string name) => options.Has(name) ? true : options.Has($"no-{name}") ? false : null;
 
-    private static int Many(CommandOptions options, Shape shape)
+    private static int RunCampaign(CommandOptions options, RunOptions runOptions)
     {
-        var campaign = new Campaign(shape)
+        var campaign = new Campaign(runOptions)
         {
-            FailuresEnough = options.Count("failures", Campaign.FailuresMax),
-            ProcessorMax = options.Time("cpu", TimeSpan.FromSeconds(1)),
+            StopAfterFailures = options.GetInt32("failures", Campaign.FailuresMax),
+            CpuTimeLimit = options.GetDuration("cpu", TimeSpan.FromSeconds(1)),
         };
-        var limit = options.Time("minutes", TimeSpan.FromMinutes(1));
-        var count = options.Number("seeds", limit is null && campaign.ProcessorMax is null ? 100 : ulong.MaxValue);
-        var skipped = options.Numbers("skip") ?? [];
-        var seeds = Seeds(options, count).Where(seed => !skipped.Contains(seed));
-        campaign.Run(seeds, options.Count("jobs", 1, min: 1), limit, Console.WriteLine);
-        Console.WriteLine(campaign.Report());
-        return campaign.Failed.Count > 0 || campaign.Void > campaign.Runs * Campaign.VoidShareMax ? 1 : 0;
+        var limit = options.GetDuration("minutes", TimeSpan.FromMinutes(1));
+        var count = options.GetUInt64("seeds", limit is null && campaign.CpuTimeLimit is null ? 100 : ulong.MaxValue);
+        var skipped = options.GetUInt64List("skip") ?? [];
+        var seeds = GenerateSeeds(options, count).Where(seed => !skipped.Contains(seed));
+        campaign.Run(seeds, options.GetInt32("jobs", 1, min: 1), limit, Console.WriteLine);
+        Console.WriteLine(campaign.FormatReport());
+        return campaign.Failed.Count > 0 || campaign.VoidRuns > campaign.Runs * Campaign.VoidShareMax ? 1 : 0;
     }
 
-    private static IEnumerable<ulong> Seeds(CommandOptions options, ulong count)
+    private static IEnumerable<ulong> GenerateSeeds(CommandOptions options, ulong count)
     {
         if (!options.Has("base"))
         {
-            var first = options.Number("first", 1);
+            var first = options.GetUInt64("first", 1);
             for (var i = 0UL; i < count; i++) yield return first + i;
             yield break;
         }
-        var random = new SeededRandom(options.Number("base", 0));
+        var random = new SeededRandom(options.GetUInt64("base", 0));
         for (var i = 0UL; i < count; i++) yield return random.NextUInt64() >> 16;
     }
 
-    private static int One(CommandOptions options, Shape shape)
+    private static int RunSingleSeed(CommandOptions options, RunOptions runOptions)
     {
-        var seed = options.Number("seed", 0);
-        IReadOnlyList<int>? keep = options.Numbers("keep", int.MaxValue) is { } kept ? [.. kept.Select(index => (int)index)] : null;
-        var result = Simulator.Run(seed, shape, keep, options.Has("trace") ? Console.WriteLine : null);
+        var seed = options.GetUInt64("seed", 0);
+        IReadOnlyList<int>? keep = options.GetUInt64List("keep", int.MaxValue) is { } kept ? [.. kept.Select(index => (int)index)] : null;
+        var result = Simulator.Run(seed, runOptions, keep, options.Has("trace") ? Console.WriteLine : null);
         foreach (var violation in result.Violations) Console.WriteLine(violation);
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"seed {seed}: {result.Verdict}, trace {result.TraceHash:x16}, {result.Simulated.TotalSeconds:F1} s simulated in {result.Processor.TotalMilliseconds:F0} ms, " +
+            $"seed {seed}: {result.Outcome}, trace {result.TraceHash:x16}, {result.Simulated.TotalSeconds:F1} s simulated in {result.ProcessingTime.TotalMilliseconds:F0} ms, " +
             $"{result.Events} events, {result.Views} views, {result.Sends} messages, {result.Deliveries} deliveries, converged in {result.Convergence.TotalSeconds:F2} s"));
-        return result.Verdict == Verdict.Failed ? 1 : 0;
+        return result.Outcome == RunOutcome.Failed ? 1 : 0;
     }
 
-    private static int Shrink(ulong seed, Shape shape)
+    private static int Shrink(ulong seed, RunOptions runOptions)
     {
-        if (Shrinker.Shrink(seed, shape, Console.WriteLine) is not { } kept)
+        if (Shrinker.Shrink(seed, runOptions, Console.WriteLine) is not { } kept)
         {
             Console.WriteLine($"seed {seed} does not fail");
             return 0;
         }
-        var plan = Plan.Draw(Swarm.Draw(seed, shape), seed);
+        var plan = Plan.Generate(SwarmSettings.Generate(seed, runOptions), seed);
         foreach (var index in kept) Console.WriteLine($"{index,6}  {plan[index]}");
-        Console.WriteLine(Simulator.Run(seed, shape, kept).Violations[0]);
-        Console.WriteLine($"replay: {Campaign.ReplayCommand(seed, shape)} --keep {string.Join(',', kept)}");
+        Console.WriteLine(Simulator.Run(seed, runOptions, kept).Violations[0]);
+        Console.WriteLine($"replay: {Campaign.ReplayCommand(seed, runOptions)} --keep {string.Join(',', kept)}");
         return 1;
     }
 }

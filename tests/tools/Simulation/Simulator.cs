@@ -9,7 +9,7 @@ using Membership.Virtual.Witness;
 namespace Membership.Simulation;
 
 /// <summary>The outcome of a simulation run.</summary>
-public enum Verdict
+public enum RunOutcome
 {
     /// <summary>The run had enough activity and violated no invariant.</summary>
     Passed,
@@ -23,8 +23,8 @@ public enum Verdict
 
 /// <summary>The outcome and statistics of one simulation run.</summary>
 public sealed record RunResult(
-    ulong Seed, Verdict Verdict, IReadOnlyList<Violation> Violations, ulong TraceHash, TimeSpan Simulated, TimeSpan Processor, long Events,
-    int Views, long Sends, long Deliveries, int[] Steps, long[] NetworkFaults, TimeSpan Convergence, GroupTally Groups, PowerTally Power);
+    ulong Seed, RunOutcome Outcome, IReadOnlyList<Violation> Violations, ulong TraceHash, TimeSpan Simulated, TimeSpan ProcessingTime, long Events,
+    int Views, long Sends, long Deliveries, int[] Steps, long[] NetworkFaults, TimeSpan Convergence, GroupStatistics Groups, FencingStatistics Power);
 
 /// <summary>Runs the deterministic cluster simulation for one seed.</summary>
 public static class Simulator
@@ -35,107 +35,107 @@ public static class Simulator
     /// <summary>The minimum number of regular views. A run with fewer is void (inconclusive).</summary>
     public const int ViewsMin = 1;
 
-    private const int FramesShown = 6;
+    private const int StackFramesShown = 6;
     private const long Second = 1_000_000_000;
 
     /// <summary>The time allowed, on top of two rotations, for the release of a held token. The request may reach the holder just before the token does, and is then repeated after 10 ms.</summary>
-    private const long HoldAnswerMax = 15_000_000;
+    private const long TokenReleaseAllowance = 15_000_000;
 
-    private static readonly TimeSpan Rest = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan Merge = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MergeAllowance = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan HoldDownMax = TimeSpan.FromSeconds(60);
 
     /// <summary>Simulates one seed. <paramref name="keep"/> lists the indexes of the plan's steps to execute; null executes all of them.</summary>
-    public static RunResult Run(ulong seed, Shape? shape = null, IReadOnlyList<int>? keep = null, Action<string>? trace = null)
+    public static RunResult Run(ulong seed, RunOptions? options = null, IReadOnlyList<int>? keep = null, Action<string>? trace = null)
     {
-        var swarm = Swarm.Draw(seed, shape ?? new Shape());
-        var plan = Plan.Draw(swarm, seed);
+        var swarm = SwarmSettings.Generate(seed, options ?? new RunOptions());
+        var plan = Plan.Generate(swarm, seed);
         return Run(seed, swarm, keep is null ? plan : [.. keep.Select(index => plan[index])], trace);
     }
 
-    public static RunResult Run(ulong seed, Swarm swarm, IReadOnlyList<Step> steps, Action<string>? trace)
+    public static RunResult Run(ulong seed, SwarmSettings swarm, IReadOnlyList<Step> steps, Action<string>? trace)
     {
         var began = Stopwatch.GetTimestamp();
         ICipherSuite ciphers = swarm.HasRealCipher ? new AesGcmSuite() : new KeyedHashCipherSuite();
         var world = new World(swarm.World, seed, ciphers) { TraceSink = trace };
         world.Network.Options = swarm.Network;
         var random = new SeededRandom(seed).Fork(9);
-        var witness = swarm.World.Quorum is { Witness: not WitnessAlgorithm.None } asked ? new VirtualWitness(world, asked.Witness, asked.WitnessVotes) : null;
+        var witness = swarm.World.Quorum is { Witness: not WitnessAlgorithm.None } quorum ? new VirtualWitness(world, quorum.Witness, quorum.WitnessVotes) : null;
         var runner = new StepRunner(world, swarm.World, steps, random.Fork(1)) { Witness = witness };
         var convergence = TimeSpan.Zero;
         var violations = new List<Violation>();
         var isVoid = false;
         try
         {
-            world.History.HasOneQuorateSide = swarm.HasOneQuorateSide;
-            world.History.HasExclusiveTimes = swarm.HasExclusiveTimes;
+            world.History.HasOneQuoratePartition = swarm.HasSingleQuoratePartition;
+            world.History.ChecksExclusiveIntervals = swarm.HasExclusiveTimes;
             world.History.HasContinuity = witness is null;
-            world.KnowsWhoGoes = swarm.HasOneQuorateSide;
-            if (swarm.HasOneQuorateSide && !swarm.Kinds.Contains(StepKind.CrashWithoutDisk)) world.KeepWords();
+            world.ChecksStartsBeforeFencing = swarm.HasSingleQuoratePartition;
+            if (swarm.HasSingleQuoratePartition && !swarm.FaultKinds.Contains(StepKind.CrashWithoutDisk)) world.EnableOperatorCommandCheck();
             swarm.ScheduleUpgrades(world, seed);
             StartAll(world, swarm, random);
             swarm.ScheduleQuorumChanges(world, seed);
-            swarm.ScheduleOperators(world, seed);
-            swarm.ScheduleTrueWords(world, seed);
+            swarm.ScheduleOperatorCommands(world, seed);
+            swarm.ScheduleConfirmDownCommands(world, seed);
             swarm.ScheduleMoves(world, seed);
-            if (swarm.Contention is { } contention) world.Contend(contention);
-            else foreach (var host in world.Hosts) host.UseLocks(swarm.LockPrograms, swarm.LocksMove);
-            swarm.ScheduleFiles(world, seed);
-            if (world.RunTo((long)Swarm.FaultyTime.TotalNanoseconds)) convergence = Converge(world, swarm, runner, seed);
+            if (swarm.Contention is { } contention) world.StartLockContention(contention);
+            else foreach (var host in world.Hosts) host.StartLockClients(swarm.LockClients, swarm.LockClientsMigrate);
+            swarm.ScheduleConfigurationChanges(world, seed);
+            if (world.RunTo((long)SwarmSettings.FaultPhaseDuration.TotalNanoseconds)) convergence = Converge(world, swarm, runner, seed);
         }
-        catch (NothingPromisedException)
+        catch (OutsideGuaranteesException)
         {
             isVoid = true;
         }
         catch (Exception thrown)
         {
-            violations.Add(ViolationOf(thrown));
+            violations.Add(ToViolation(thrown));
         }
         violations.AddRange(world.History.Violations);
-        var verdict = violations.Count > 0 ? Verdict.Failed
-            : isVoid || world.History.Deliveries < DeliveriesMin || world.History.RegularViews < ViewsMin ? Verdict.Void : Verdict.Passed;
+        var outcome = violations.Count > 0 ? RunOutcome.Failed
+            : isVoid || world.History.Deliveries < DeliveriesMin || world.History.RegularViews < ViewsMin ? RunOutcome.Void : RunOutcome.Passed;
         return new RunResult(
-            seed, verdict, violations, world.TraceHash, TimeSpan.FromMicroseconds(world.Now / 1000), Stopwatch.GetElapsedTime(began), world.EventsDone,
-            world.History.RegularViews, world.History.Sends, world.History.Deliveries, runner.Used,
-            [world.Network.Lost, world.Network.Duplicated, world.Network.HeldBack, world.Network.Corrupted, world.Network.Replayed], convergence,
-            world.GroupTally, world.PowerTally);
+            seed, outcome, violations, world.TraceHash, TimeSpan.FromMicroseconds(world.Now / 1000), Stopwatch.GetElapsedTime(began), world.EventsProcessed,
+            world.History.RegularViews, world.History.Sends, world.History.Deliveries, runner.StepCounts,
+            [world.Network.Lost, world.Network.Duplicated, world.Network.Reordered, world.Network.Corrupted, world.Network.Replayed], convergence,
+            world.GroupStatistics, world.FencingStatistics);
     }
 
     /// <summary>Converts an exception into a violation that is reported with the run's seed. A node must never throw, whatever it receives from the network.</summary>
-    internal static Violation ViolationOf(Exception thrown) => thrown switch
+    internal static Violation ToViolation(Exception thrown) => thrown switch
     {
-        InvariantBrokenException broken => new Violation(broken.Id, $"a node stopped: {broken.Message}", FirstFrames(broken)),
-        PromiseBrokenException broken => new Violation(broken.Id, broken.Message, []),
-        LivelockException => new Violation("livelock", thrown.Message, FirstFrames(thrown)),
-        _ => new Violation("exception", thrown.Message, [thrown.GetType().Name, .. FirstFrames(thrown)]),
+        InvariantBrokenException broken => new Violation(broken.Id, $"a node stopped: {broken.Message}", GetTopStackFrames(broken)),
+        InvariantViolationException broken => new Violation(broken.Id, broken.Message, []),
+        LivelockException => new Violation("livelock", thrown.Message, GetTopStackFrames(thrown)),
+        _ => new Violation("exception", thrown.Message, [thrown.GetType().Name, .. GetTopStackFrames(thrown)]),
     };
 
-    private static string[] FirstFrames(Exception thrown) =>
-        [.. (thrown.StackTrace ?? "").Split('\n').Take(FramesShown).Select(line => line.Split(" in ")[0].Trim())];
+    private static string[] GetTopStackFrames(Exception thrown) =>
+        [.. (thrown.StackTrace ?? "").Split('\n').Take(StackFramesShown).Select(line => line.Split(" in ")[0].Trim())];
 
-    private static void StartAll(World world, Swarm swarm, SeededRandom random)
+    private static void StartAll(World world, SwarmSettings swarm, SeededRandom random)
     {
         var isSimultaneous = random.Chance(0.5);
         foreach (var host in world.Hosts)
         {
             host.ClockOffset = random.Between(0, 1_000_000 * Second);
-            if (swarm.HasDrift) host.ClockDriftPpm = swarm.DriftOf(random.Between(-200, 200));
+            if (swarm.HasDrift) host.ClockDriftPpm = swarm.GetDriftPpm(random.Between(-200, 200));
             host.DiskLatency = (long)random.LogBetween(50_000, 200_000_000);
             if (isSimultaneous) host.Start(hasDisk: true);
-            else world.At(random.Between(0, 2 * Second), () => host.Start(hasDisk: true));
+            else world.ScheduleAt(random.Between(0, 2 * Second), () => host.Start(hasDisk: true));
         }
     }
 
     /// <summary>Ends all faults, and checks that the nodes form one view, deliver every message and then remain stable. Returns the time that convergence took.</summary>
-    private static TimeSpan Converge(World world, Swarm swarm, StepRunner runner, ulong seed)
+    private static TimeSpan Converge(World world, SwarmSettings swarm, StepRunner runner, ulong seed)
     {
-        runner.StopAll();
-        swarm.EndFiles(world);
+        runner.EndAllFaults();
+        swarm.RestoreInitialConfiguration(world);
         world.EndFreezes();
-        new PowerReturn(world).Await();
+        new PowerRestoreCheck(world).WaitUntilAllPoweredOn();
         var began = world.Now;
         if (swarm.Contention is null) EndLocks(world);
-        var bound = (3 * (swarm.World.Token + swarm.World.Consensus)) + Merge + (runner.CanHoldDown ? HoldDownMax : TimeSpan.Zero) + (swarm.FileChangeEvery is null ? TimeSpan.Zero : Merge);
+        var bound = (3 * (swarm.World.Token + swarm.World.Consensus)) + MergeAllowance + (runner.CanHoldDown ? HoldDownMax : TimeSpan.Zero) + (swarm.ConfigurationChangeInterval is null ? TimeSpan.Zero : MergeAllowance);
         var deadline = began + (long)bound.TotalNanoseconds;
 
         // Silence that began during the faults can still cause a peer to be declared down. The calm period (I15) starts only after that timeout.
@@ -144,24 +144,24 @@ public static class Simulator
         var settled = world.RunTo(deadline, () => ++check % 64 == 0 && IsSettled(world));
         if (world.History.Violations.Count > 0) return TimeSpan.Zero;
 
-        var (together, since) = (world.Now, world.Now);
+        var (convergedAt, calmSince) = (world.Now, world.Now);
         if (settled)
         {
             if (swarm.World.Keepers is not null)
             {
-                new Availability(world, swarm, seed).Prove();
-                world.RunTo(world.Now + (long)Merge.TotalNanoseconds, () => ++check % 64 == 0 && IsSettled(world));
-                since = world.Now;
+                new AvailabilityCheck(world, swarm, seed).Verify();
+                world.RunTo(world.Now + (long)MergeAllowance.TotalNanoseconds, () => ++check % 64 == 0 && IsSettled(world));
+                calmSince = world.Now;
             }
 
-            world.RunTo(since + Second);
-            if (swarm.Contention is not null) since = RestUnderLocks(world, swarm);
+            world.RunTo(calmSince + Second);
+            if (swarm.Contention is not null) calmSince = DrainLockContention(world, swarm);
             foreach (var host in world.Hosts) runner.Submit(host, 100, 3, host.Position % 2 == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed);
-            runner.SendToGroupsAtRest();
-            swarm.TakeBackWords(world);
-            world.RunTo(since + (Rest.Ticks * 100 / 2));
-            SendIntoIdleRing(world, runner, world.Hosts[(int)(seed % (ulong)world.Hosts.Count)]);
-            world.RunTo(since + (long)Rest.TotalNanoseconds);
+            runner.SendToGroupsWhenQuiet();
+            swarm.RevertOperatorCommands(world);
+            world.RunTo(calmSince + (QuietPeriod.Ticks * 100 / 2));
+            CheckIdleRingLatency(world, runner, world.Hosts[(int)(seed % (ulong)world.Hosts.Count)]);
+            world.RunTo(calmSince + (long)QuietPeriod.TotalNanoseconds);
         }
         else EndLocks(world);
         if (world.History.Violations.Count > 0) return TimeSpan.Zero;
@@ -171,56 +171,56 @@ public static class Simulator
             host.CheckQuorumAtRest();
             host.CheckResourcesAtRest();
             host.CheckLocksAtRest();
-            host.CheckDecisions();
+            host.CheckDecisionReplay();
             world.History.Ended(host.Incarnation, world.Now);
         }
         world.History.Finish(new HistoryEnding
         {
             IsQuiesced = true,
-            CalmSince = settled ? since : null,
+            StableSince = settled ? calmSince : null,
             Cliques = [[.. world.Hosts.Select(host => host.Incarnation)]],
         });
-        return TimeSpan.FromMicroseconds((together - began) / 1000);
+        return TimeSpan.FromMicroseconds((convergedAt - began) / 1000);
     }
 
     private static void EndLocks(World world)
     {
-        foreach (var host in world.Hosts) host.EndLocks();
+        foreach (var host in world.Hosts) host.StopLockClients();
     }
 
     /// <summary>Lets clients contend for locks without faults, and then has them release everything. Returns the time from which all nodes should be idle.</summary>
-    private static long RestUnderLocks(World world, Swarm swarm)
+    private static long DrainLockContention(World world, SwarmSettings swarm)
     {
-        world.BeginCalm();
+        world.BeginFaultFreePhase();
         world.RunTo(world.Now + (2 * Second));
         EndLocks(world);
         var check = 0;
-        world.RunTo(world.Now + (long)Merge.TotalNanoseconds, () => ++check % 64 == 0 && world.Hosts.All(static host => host.Node?.Locks.Entries.Any() is not true));   // each waiter in turn acquires its lock and releases it
-        var isLast = world.Now + (2 * (long)swarm.World.LinkDown.TotalNanoseconds);   // a node that lost a member of its view waits this long
-        world.RunTo(isLast);
-        return isLast;
+        world.RunTo(world.Now + (long)MergeAllowance.TotalNanoseconds, () => ++check % 64 == 0 && world.Hosts.All(static host => host.Node?.Locks.Entries.Any() is not true));   // each waiter in turn acquires its lock and releases it
+        var idleAt = world.Now + (2 * (long)swarm.World.LinkDown.TotalNanoseconds);   // a node that lost a member of its view waits this long
+        world.RunTo(idleAt);
+        return idleAt;
     }
 
     /// <summary>Checks D5: the node that holds the token of an idle ring releases it on request. A message must reach all nodes within two rotations, without waiting for the hold time.</summary>
-    private static void SendIntoIdleRing(World world, StepRunner runner, Host sender)
+    private static void CheckIdleRingLatency(World world, StepRunner runner, Host sender)
     {
         if (world.History.Violations.Count > 0) return;
         var network = world.Network.Options;
-        var (began, place) = (world.Now, sender.Node?.Replication.Position);
-        var limit = began + (2 * (world.Hosts.Count + 1) * (network.Hop + network.Jitter)) + HoldAnswerMax;
+        var (began, position) = (world.Now, sender.Node?.Replication.Position);
+        var limit = began + (2 * (world.Hosts.Count + 1) * (network.Latency + network.Jitter)) + TokenReleaseAllowance;
         var missing = world.Hosts.Select(host => host.Id).ToHashSet();
         world.MessageDelivered = (host, delivery, _) => missing.Remove(host.Id); // the ring is idle, so no other message is delivered
         runner.Submit(sender, 100, 1, DeliveryLevel.Agreed);
         world.RunTo(limit, () => missing.Count == 0);
         world.MessageDelivered = null;
         if (missing.Count == 0 || world.History.Violations.Count > 0) return;
-        if (sender.Node!.Replication.Position != place)   // not null: the sender is running
+        if (sender.Node!.Replication.Position != position)   // not null: the sender is running
         {
-            SendIntoIdleRing(world, runner, sender);   // retry: the ring was not idle, because a node sent a resource operation
+            CheckIdleRingLatency(world, runner, sender);   // retry: the ring was not idle, because a node sent a resource operation
             return;
         }
 
-        throw new PromiseBrokenException("D5", $"a message from node {sender.Id} on an idle ring did not reach node {missing.Min(node => node.Value)} within {(limit - began) / 1e6:F0} ms, because the token was held");
+        throw new InvariantViolationException("D5", $"a message from node {sender.Id} on an idle ring did not reach node {missing.Min(node => node.Value)} within {(limit - began) / 1e6:F0} ms, because the token was held");
     }
 
     private static bool IsSettled(World world)

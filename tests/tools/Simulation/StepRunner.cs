@@ -13,7 +13,7 @@ internal sealed class StepRunner
 {
     private const int GarbageBytesMax = 1500;
     private const int DisturbancesForHoldDown = 3;
-    private const long LookEvery = 3_000_000;
+    private const long PollInterval = 3_000_000;
 
     /// <summary>How long a keeper waits to be adopted by a restarted daemon, in nanoseconds. The real daemon uses this value when it cannot tell whether it will be restarted.</summary>
     private const long AdoptionMax = 10_000_000_000;
@@ -24,11 +24,11 @@ internal sealed class StepRunner
     private readonly SeededRandom _random;
     private readonly bool[] _active;
     private readonly byte[] _payload = new byte[Plan.HugeBytes];
-    private readonly HashSet<RingId> _met = [];
-    private readonly List<int> _atInstall = [];
-    private readonly HashSet<int> _cutOff = [];
+    private readonly HashSet<RingId> _seenRings = [];
+    private readonly List<int> _stepsAwaitingInstall = [];
+    private readonly HashSet<int> _partitionedSteps = [];
     private int _disturbances;
-    private bool _isOver;
+    private bool _faultsEnded;
 
     public StepRunner(World world, WorldOptions options, IReadOnlyList<Step> steps, SeededRandom random)
     {
@@ -36,12 +36,12 @@ internal sealed class StepRunner
         _active = new bool[steps.Count];
         world.StepDue = (step, begins) =>
         {
-            if (_isOver) return;
-            if (begins) Begin(step);
-            else End(step);
+            if (_faultsEnded) return;
+            if (begins) BeginStep(step);
+            else EndStep(step);
         };
         world.ViewInstalled = (_, view) => OnInstalled(view);
-        for (var i = 0; i < steps.Count; i++) world.Schedule(steps[i].At, DueKind.Step, i, 0, 0, null);
+        for (var i = 0; i < steps.Count; i++) world.Schedule(steps[i].At, ScheduledEventKind.Step, i, 0, 0, null);
         for (var i = 0; i < _payload.Length; i += 8) BitConverter.TryWriteBytes(_payload.AsSpan(i), random.NextUInt64());
     }
 
@@ -49,18 +49,18 @@ internal sealed class StepRunner
     public VirtualWitness? Witness { get; init; }
 
     /// <summary>The number of executed steps of each kind.</summary>
-    public int[] Used { get; } = new int[Enum.GetValues<StepKind>().Length];
+    public int[] StepCounts { get; } = new int[Enum.GetValues<StepKind>().Length];
 
     /// <summary>Whether a node may be in hold-down, which excludes it for a while after its membership ends early three times within 60 s in one incarnation.</summary>
     public bool CanHoldDown { get; private set; }
 
     /// <summary>Ends all faults: heals the network and starts or resumes every node.</summary>
-    public void StopAll()
+    public void EndAllFaults()
     {
-        _isOver = true;
+        _faultsEnded = true;
         _world.Network.HealAll();
-        _world.CalmPower();
-        Witness?.ReachAll();
+        _world.EndFencingFaults();
+        Witness?.RestoreAllConnectivity();
         Witness?.EndHangs();
         _world.Network.Options = _world.Network.Options with { Loss = 0, Duplication = 0, Reordering = 0, Corruption = 0, Replay = 0 };
         foreach (var host in _world.Hosts)
@@ -76,7 +76,7 @@ internal sealed class StepRunner
     public SubmitResult Submit(Host host, int size, int count, DeliveryLevel level) => host.Submit(Payload(size), level, count);
 
     /// <summary>Has one session on each node join a group and send to it. In a quiet cluster, all of these messages must be delivered.</summary>
-    public void SendToGroupsAtRest()
+    public void SendToGroupsWhenQuiet()
     {
         foreach (var host in _world.Hosts)
         {
@@ -97,16 +97,16 @@ internal sealed class StepRunner
 
     private static readonly string[] Groups = ["a", "b", "größe", "\U0001F980"];
 
-    private void Begin(int index)
+    private void BeginStep(int index)
     {
         var step = _steps[index];
-        Used[(int)step.Kind]++;
-        if (CutsOff(step.Kind) && (_disturbances += step.Kind == StepKind.Flap ? (int)step.Value : 1) >= DisturbancesForHoldDown) CanHoldDown = true;
-        if (!step.IsSubmit && !step.IsOfSession && _world.TraceSink is not null) _world.TraceSink($"---- {step}");
+        StepCounts[(int)step.Kind]++;
+        if (CanEndMembership(step.Kind) && (_disturbances += step.Kind == StepKind.Flap ? (int)step.Value : 1) >= DisturbancesForHoldDown) CanHoldDown = true;
+        if (!step.IsSubmit && !step.IsSessionAction && _world.TraceSink is not null) _world.TraceSink($"---- {step}");
         if (step.Duration > 0)
         {
             _active[index] = true;
-            _world.Schedule(_world.Now + step.Duration, DueKind.StepEnd, index, 0, 0, null);
+            _world.Schedule(_world.Now + step.Duration, ScheduledEventKind.StepEnd, index, 0, 0, null);
         }
         var host = _world.Hosts[Math.Min(step.A, _world.Hosts.Count - 1)];
         switch (step.Kind)
@@ -119,38 +119,38 @@ internal sealed class StepRunner
             case StepKind.GroupSendAgreed: host.SendToGroups(step.B, Payload((int)step.Value), DeliveryLevel.Agreed); break;
             case StepKind.GroupSendSafe: host.SendToGroups(step.B, Payload((int)step.Value), DeliveryLevel.Safe); break;
             case StepKind.Pause: host.Pause(step.Duration); break;
-            case StepKind.Slow: host.SlowBy = step.Value; break;
+            case StepKind.Slow: host.BatchDelay = step.Value; break;
             case StepKind.DiskFailure: host.DiskFails = true; break;
             case StepKind.Crash or StepKind.CrashWithoutDisk: host.Crash(); break;
             case StepKind.DaemonRestart: host.Crash(); break;
             case StepKind.OrderlyRestart: host.LeaveForRestart(AdoptionMax); break;
             case StepKind.KeeperFreeze: host.FreezeKeeper(step.Duration); break;
-            case StepKind.KeeperDeath: host.KillKeeper(step.Duration, withPrograms: step.Value == 1); break;
+            case StepKind.KeeperDeath: host.KillKeeper(step.Duration, withProcesses: step.Value == 1); break;
             case StepKind.PowerLoss: host.LosePower(); break;
-            case StepKind.DeviceDeath: host.LoseDevices(step.Duration); break;
+            case StepKind.DeviceDeath: host.DisableFenceDevices(step.Duration); break;
             case StepKind.CutAndFrozen:
                 host.FreezeKeeper(step.Duration);
-                Cut(AloneOf(step), 1);
+                ChangeConnectivity(IsolateNode(step), 1);
                 break;
             case StepKind.WitnessHang: Witness?.Hang(step.A, step.Duration); break;
-            case StepKind.WitnessCut: Witness?.Reach(step.A, false); break;
+            case StepKind.WitnessCut: Witness?.SetReachable(step.A, false); break;
             case StepKind.WitnessRestart: Witness?.Restart(hasDisk: step.Value == 0); break;
             case StepKind.CrashAll: foreach (var each in _world.Hosts) each.Crash(); break;
             case StepKind.Leave: host.Leave(); break;
             case StepKind.LossBurst: _world.Network.ExtraLoss += step.Value / 1000.0; break;
-            case StepKind.PathShrinks: _world.Network.ShrunkPathBytes = (int)step.Value; break;
-            case StepKind.Garbage: Garbage(step); break;
-            case StepKind.WrongKey: new Intruder(_world, step.A).Talk(step.Duration); break;
+            case StepKind.PathShrinks: _world.Network.ReducedPathBytes = (int)step.Value; break;
+            case StepKind.Garbage: InjectGarbage(step); break;
+            case StepKind.WrongKey: new Intruder(_world, step.A).SendFor(step.Duration); break;
             case StepKind.ReplayBurst: _world.Network.ReplayRecorded(_world, (int)step.Value); break;
             case StepKind.Flap: Flap(step); break;
             case StepKind.LastFramesLost: LastFramesLost(index, step); break;
-            case StepKind.CutAtInstall: _atInstall.Add(index); CanHoldDown = true; break;
-            case StepKind.LossWhileBehind: WaitForCopy(index, step); CanHoldDown = true; break;
-            default: Cut(step, 1); break;
+            case StepKind.CutAtInstall: _stepsAwaitingInstall.Add(index); CanHoldDown = true; break;
+            case StepKind.LossWhileBehind: WaitForLockSnapshot(index, step); CanHoldDown = true; break;
+            default: ChangeConnectivity(step, 1); break;
         }
     }
 
-    private void End(int index)
+    private void EndStep(int index)
     {
         if (!_active[index]) return;
         _active[index] = false;
@@ -158,20 +158,20 @@ internal sealed class StepRunner
         var host = _world.Hosts[Math.Min(step.A, _world.Hosts.Count - 1)];
         switch (step.Kind)
         {
-            case StepKind.CutAtInstall: _atInstall.Remove(index); break;
+            case StepKind.CutAtInstall: _stepsAwaitingInstall.Remove(index); break;
             case StepKind.LastFramesLost: EndLastFramesLost(index, step); break;
             case StepKind.Pause or StepKind.Garbage or StepKind.WrongKey or StepKind.Flap or StepKind.LossWhileBehind or StepKind.KeeperFreeze or StepKind.KeeperDeath or StepKind.DeviceDeath or StepKind.WitnessHang: break;
-            case StepKind.CutAndFrozen: Cut(AloneOf(step), -1); break;
-            case StepKind.WitnessCut: Witness?.Reach(step.A, true); break;
-            case StepKind.Slow: host.SlowBy = 0; break;
+            case StepKind.CutAndFrozen: ChangeConnectivity(IsolateNode(step), -1); break;
+            case StepKind.WitnessCut: Witness?.SetReachable(step.A, true); break;
+            case StepKind.Slow: host.BatchDelay = 0; break;
             case StepKind.DiskFailure: host.DiskFails = false; break;
             case StepKind.Crash or StepKind.DaemonRestart or StepKind.PowerLoss: host.Start(hasDisk: true); break;
-            case StepKind.Leave or StepKind.OrderlyRestart: ReturnAfterLeave(host); break;
+            case StepKind.Leave or StepKind.OrderlyRestart: RestartAfterLeave(host); break;
             case StepKind.CrashWithoutDisk: StartOnNewDisk(host); break;
             case StepKind.CrashAll: foreach (var each in _world.Hosts) each.Start(hasDisk: true); break;
             case StepKind.LossBurst: _world.Network.ExtraLoss = Math.Max(0, _world.Network.ExtraLoss - (step.Value / 1000.0)); break;
-            case StepKind.PathShrinks: _world.Network.ShrunkPathBytes = 0; break;
-            default: Cut(step, -1); break;
+            case StepKind.PathShrinks: _world.Network.ReducedPathBytes = 0; break;
+            default: ChangeConnectivity(step, -1); break;
         }
     }
 
@@ -185,17 +185,17 @@ internal sealed class StepRunner
             return;
         }
 
-        var newest = _world.Hosts.Select(static each => each.QuorumOnDisk?.Voting).MaxBy(static terms => terms?.Number ?? 0);
-        var present = newest?.VoterSet?.Options;
-        var isLost = present is not null && IsNamed(host) && _world.Hosts.Any(other => other != host && IsNamed(other) && other.QuorumOnDisk?.Voting.Number == newest!.Number);   // not null: its options were found above
-        if (isLost) host.CopyFile(present!);   // not null: checked by isLost
-        host.Start(hasDisk: !isLost);
+        var newest = _world.Hosts.Select(static each => each.QuorumOnDisk?.Voting).MaxBy(static voting => voting?.Number ?? 0);
+        var currentConfiguration = newest?.VoterSet?.Options;
+        var losesDisk = currentConfiguration is not null && IsVoter(host) && _world.Hosts.Any(other => other != host && IsVoter(other) && other.QuorumOnDisk?.Voting.Number == newest!.Number);   // not null: its options were found above
+        if (losesDisk) host.ReplaceConfigurationFile(currentConfiguration!);   // not null: checked by isLost
+        host.Start(hasDisk: !losesDisk);
 
-        bool IsNamed(Host machine) => present.Voters.Any(voter => voter.Node == machine.Id);
+        bool IsVoter(Host candidate) => currentConfiguration.Voters.Any(voter => voter.Node == candidate.Id);
     }
 
     /// <summary>Kills a daemon that has not finished leaving, as a service manager does after its timeout, and starts it again.</summary>
-    private static void ReturnAfterLeave(Host host)
+    private static void RestartAfterLeave(Host host)
     {
         host.Crash();
         host.Start(hasDisk: true);
@@ -207,8 +207,8 @@ internal sealed class StepRunner
         for (var i = 0; i < step.Value; i++)
         {
             var change = new Step(0, StepKind.Partition, 1 << step.A, 0, 0, 0);
-            _world.At(_world.Now + (2 * i * half), () => { if (!_isOver) Cut(change, 1); });
-            _world.At(_world.Now + (((2 * i) + 1) * half), () => { if (!_isOver) Cut(change, -1); });
+            _world.ScheduleAt(_world.Now + (2 * i * half), () => { if (!_faultsEnded) ChangeConnectivity(change, 1); });
+            _world.ScheduleAt(_world.Now + (((2 * i) + 1) * half), () => { if (!_faultsEnded) ChangeConnectivity(change, -1); });
         }
     }
 
@@ -216,66 +216,66 @@ internal sealed class StepRunner
     {
         CanHoldDown = true;
         _world.Network.LoseFrames(step.A, 1);
-        _world.At(_world.Now + step.Value, () =>
+        _world.ScheduleAt(_world.Now + step.Value, () =>
         {
-            if (_isOver || !_active[index]) return;
+            if (_faultsEnded || !_active[index]) return;
             _world.Network.LoseFrames(step.A, -1);
-            Cut(new Step(0, StepKind.Partition, 1 << step.A, 0, 0, 0), 1);
-            _cutOff.Add(index);
+            ChangeConnectivity(new Step(0, StepKind.Partition, 1 << step.A, 0, 0, 0), 1);
+            _partitionedSteps.Add(index);
         });
     }
 
     private void EndLastFramesLost(int index, Step step)
     {
-        if (_cutOff.Remove(index)) Cut(new Step(0, StepKind.Partition, 1 << step.A, 0, 0, 0), -1);
+        if (_partitionedSteps.Remove(index)) ChangeConnectivity(new Step(0, StepKind.Partition, 1 << step.A, 0, 0, 0), -1);
         else _world.Network.LoseFrames(step.A, -1);
     }
 
     /// <summary>Starts the pending partitions when the first member of a ring installs its view, just before the other members do.</summary>
     private void OnInstalled(View view)
     {
-        if (_isOver || view.Transitional || !_met.Add(view.Id.Ring)) return;
-        foreach (var index in _atInstall)
+        if (_faultsEnded || view.Transitional || !_seenRings.Add(view.Id.Ring)) return;
+        foreach (var index in _stepsAwaitingInstall)
         {
             var change = new Step(0, StepKind.Partition, _steps[index].A, 0, 0, 0);
-            Cut(change, 1);
-            _world.At(_world.Now + _steps[index].Value, () => { if (!_isOver) Cut(change, -1); });
+            ChangeConnectivity(change, 1);
+            _world.ScheduleAt(_world.Now + _steps[index].Value, () => { if (!_faultsEnded) ChangeConnectivity(change, -1); });
         }
     }
 
     /// <summary>Polls until a lock table snapshot is in transfer, and then injects the fault. A transfer lasts several rotations, so polling does not miss it.</summary>
-    private void WaitForCopy(int index, Step step)
+    private void WaitForLockSnapshot(int index, Step step)
     {
-        if (_isOver || !_active[index]) return;
+        if (_faultsEnded || !_active[index]) return;
         if (!_world.Hosts.Any(static host => host.Node is { IsReceivingLockSnapshot: true }))
         {
-            _world.At(_world.Now + LookEvery, () => WaitForCopy(index, step));
+            _world.ScheduleAt(_world.Now + PollInterval, () => WaitForLockSnapshot(index, step));
             return;
         }
 
         _active[index] = false;
         var (host, change) = (_world.Hosts[step.A], new Step(0, StepKind.Partition, step.B, 0, 0, 0));
         host.Crash();
-        _world.At(_world.Now + LookEvery, () => { if (!_isOver) host.Start(hasDisk: true); });
-        Cut(change, 1);
-        _world.At(_world.Now + step.Value, () => { if (!_isOver) Cut(change, -1); });
+        _world.ScheduleAt(_world.Now + PollInterval, () => { if (!_faultsEnded) host.Start(hasDisk: true); });
+        ChangeConnectivity(change, 1);
+        _world.ScheduleAt(_world.Now + step.Value, () => { if (!_faultsEnded) ChangeConnectivity(change, -1); });
     }
 
-    private void Garbage(Step step)
+    private void InjectGarbage(Step step)
     {
         Span<byte> bytes = stackalloc byte[GarbageBytesMax];
         for (var i = 0; i < step.Value; i++)
         {
             var length = _random.Next(GarbageBytesMax + 1);
-            for (var place = 0; place < length; place++) bytes[place] = (byte)_random.Next(256);
+            for (var offset = 0; offset < length; offset++) bytes[offset] = (byte)_random.Next(256);
             if (length > 0 && _random.Chance(0.5)) bytes[0] = 1;
             _world.Network.Inject(_world, _random.Chance(0.5) ? step.B : -1, (byte)_random.Next(_options.Links), step.A, bytes[..length]);
         }
     }
 
-    private static Step AloneOf(Step step) => new(0, StepKind.Partition, 1 << step.A, 0, 0, 0);
+    private static Step IsolateNode(Step step) => new(0, StepKind.Partition, 1 << step.A, 0, 0, 0);
 
-    private void Cut(Step step, int change)
+    private void ChangeConnectivity(Step step, int change)
     {
         for (var from = 0; from < _options.Nodes; from++)
         {
@@ -283,49 +283,49 @@ internal sealed class StepRunner
             {
                 for (var link = 0; link < _options.Links; link++)
                 {
-                    if (from != to && Cuts(step, from, to, link)) _world.Network.Cut(from, to, link, change);
+                    if (from != to && BlocksPath(step, from, to, link)) _world.Network.Cut(from, to, link, change);
                 }
             }
         }
     }
 
-    private static bool Cuts(Step step, int from, int to, int link) => step.Kind switch
+    private static bool BlocksPath(Step step, int from, int to, int link) => step.Kind switch
     {
         StepKind.CutOneWay => from == step.A && to == step.B,
         StepKind.CutPair => (from == step.A && to == step.B) || (from == step.B && to == step.A),
         StepKind.Partition => (step.A >> from & 1) != (step.A >> to & 1),
-        StepKind.ThreeWaySplit => Side(step, from) != Side(step, to),
+        StepKind.ThreeWaySplit => GetPartitionIndex(step, from) != GetPartitionIndex(step, to),
         StepKind.LinkDown => link == step.B && (from == step.A || to == step.A),
         _ => false,
     };
 
     /// <summary>Returns whether this fault can end a node's membership without restarting its daemon.</summary>
-    private static bool CutsOff(StepKind kind) => kind is StepKind.CutOneWay or StepKind.CutPair or StepKind.Partition or StepKind.ThreeWaySplit or
+    private static bool CanEndMembership(StepKind kind) => kind is StepKind.CutOneWay or StepKind.CutPair or StepKind.Partition or StepKind.ThreeWaySplit or
         StepKind.LinkDown or StepKind.CutAndFrozen or StepKind.Flap or StepKind.Pause or StepKind.Slow or StepKind.LossBurst or StepKind.PathShrinks;
 
-    private static int Side(Step step, int node) => (step.A >> node & 1) != 0 ? 0 : (step.B >> node & 1) != 0 ? 1 : 2;
+    private static int GetPartitionIndex(Step step, int node) => (step.A >> node & 1) != 0 ? 0 : (step.B >> node & 1) != 0 ? 1 : 2;
 
     /// <summary>A process that has the cluster's configuration but not its key.</summary>
     private sealed class Intruder(World world, int position) : INodeEffects, INodeObserver
     {
-        private readonly MembershipNode _node = world.BuildForeign(world.Nodes[position]);
+        private readonly MembershipNode _node = world.CreateNodeWithWrongKey(world.Nodes[position]);
         private long _end;
 
-        public void Talk(long duration)
+        public void SendFor(long duration)
         {
             _end = world.Now + duration;
             _node.Start(new Instant(world.Now), this);
-            Again();
+            ScheduleNextTick();
         }
 
-        private void Again()
+        private void ScheduleNextTick()
         {
             var next = Math.Max(_node.NextDeadline.Nanoseconds, world.Now + 1);
             if (next >= _end) return;
-            world.At(next, () =>
+            world.ScheduleAt(next, () =>
             {
                 _node.OnTick(new Instant(world.Now), this);
-                Again();
+                ScheduleNextTick();
             });
         }
 
@@ -348,7 +348,7 @@ internal sealed class StepRunner
         {
         }
 
-        public void Reserve(ulong upTo) => world.At(world.Now + 1, () => _node.OnReserved(new Instant(world.Now), upTo, this));
+        public void Reserve(ulong upTo) => world.ScheduleAt(world.Now + 1, () => _node.OnReserved(new Instant(world.Now), upTo, this));
 
         public void Neighbours(NodeSet neighbours)
         {

@@ -11,16 +11,16 @@ public sealed class AllocationTests
     [Fact]
     public void Sending_and_delivering_allocate_nothing()
     {
-        var effects = new Quiet();
-        var core = Alone(effects);
+        var effects = new NonAllocatingEffects();
+        var core = CreateSingleNode(effects);
         var slot = core.Join(1, 0, "a", effects).Slot;
-        effects.Order(core);
+        effects.DeliverControlMessages(core);
         var payload = new byte[1000];
-        for (var i = 0; i < 100; i++) Turn(core, effects, slot, payload);
+        for (var i = 0; i < 100; i++) SendAndDeliver(core, effects, slot, payload);
 
-        var allocated = Allocations.Of(() =>
+        var allocated = Allocations.Measure(() =>
         {
-            for (var i = 0; i < 10_000; i++) Turn(core, effects, slot, payload);
+            for (var i = 0; i < 10_000; i++) SendAndDeliver(core, effects, slot, payload);
         });
 
         Assert.Equal(0, allocated);
@@ -28,46 +28,46 @@ public sealed class AllocationTests
     }
 
     [Fact]
-    public void A_message_costs_the_same_among_two_hundred_thousand_memberships()
+    public void Sending_and_delivering_allocate_nothing_with_200000_memberships()
     {
-        var effects = new Quiet();
-        var core = Alone(effects);
+        var effects = new NonAllocatingEffects();
+        var core = CreateSingleNode(effects);
         for (var session = 1u; session <= 200; session++)
         {
             for (var group = 0; group < 1000; group++) core.Join(session, 0, $"group {group}", effects);
         }
 
-        effects.Order(core);
+        effects.DeliverControlMessages(core);
         Assert.Equal(200_000, core.Counters.Changes);
         Assert.Equal(1000, core.Groups.Count());
         Assert.Equal(200, core.MembersOf("group 999").Count);
         var payload = new byte[100];
-        for (var i = 0u; i < 100; i++) Turn(core, effects, 1 + i, payload);
+        for (var i = 0u; i < 100; i++) SendAndDeliver(core, effects, 1 + i, payload);
 
-        var allocated = Allocations.Of(() =>
+        var allocated = Allocations.Measure(() =>
         {
-            for (var i = 0u; i < 10_000; i++) Turn(core, effects, 1 + (i * 17), payload);
+            for (var i = 0u; i < 10_000; i++) SendAndDeliver(core, effects, 1 + (i * 17), payload);
         });
 
         Assert.Equal(0, allocated);
         Assert.Equal(100 + (Allocations.Rounds * 10_000), effects.Messages);
     }
 
-    private static void Turn(CpgNode core, Quiet effects, uint slot, ReadOnlySpan<byte> payload)
+    private static void SendAndDeliver(CpgNode core, NonAllocatingEffects effects, uint slot, ReadOnlySpan<byte> payload)
     {
         core.Send(slot, payload, DeliveryLevel.Agreed, effects);
-        core.OnMessage(effects.Place(), effects.Last, effects);
+        core.OnMessage(effects.CreateDelivery(), effects.Last, effects);
     }
 
-    private static CpgNode Alone(Quiet effects)
+    private static CpgNode CreateSingleNode(NonAllocatingEffects effects)
     {
-        var core = new CpgNode(new CpgOptions { Self = Quiet.Self.Node });
-        core.OnView(new View(ViewId.Regular(Quiet.Ring), [Quiet.Self], null, [Quiet.Self], []), effects);
+        var core = new CpgNode(new CpgOptions { Self = NonAllocatingEffects.Self.Node });
+        core.OnView(new View(ViewId.Regular(NonAllocatingEffects.Ring), [NonAllocatingEffects.Self], null, [NonAllocatingEffects.Self], []), effects);
         return core;
     }
 
     /// <summary>An effects stub that keeps the last submitted message in a reused buffer.</summary>
-    private sealed class Quiet : ICpgEffects
+    private sealed class NonAllocatingEffects : ICpgEffects
     {
         public static readonly ViewMember Self = new(new NodeId(1), 1);
         public static readonly RingId Ring = new(new NodeId(1), 1, 1);
@@ -81,12 +81,12 @@ public sealed class AllocationTests
 
         public ReadOnlySpan<byte> Last => _last.AsSpan(0, _length);
 
-        public Delivery Place() => new(Ring, new Seq(_counter), 0, Self.Node, Self.Incarnation, _counter, DeliveryLevel.Agreed, 2);
+        public Delivery CreateDelivery() => new(Ring, new Seq(_counter), 0, Self.Node, Self.Incarnation, _counter, DeliveryLevel.Agreed, 2);
 
         /// <summary>Delivers all control messages submitted so far.</summary>
-        public void Order(CpgNode core)
+        public void DeliverControlMessages(CpgNode core)
         {
-            foreach (var message in _control) core.OnMessage(Place(), message, this);
+            foreach (var message in _control) core.OnMessage(CreateDelivery(), message, this);
             _control.Clear();
         }
 

@@ -11,9 +11,9 @@ public sealed class FuzzTests(ITestOutputHelper output)
     private const int Rounds = 60_000;
 
     [Fact]
-    public void Random_bytes_and_spoiled_messages_are_dropped_alike_at_all_members()
+    public void Random_and_corrupted_messages_are_dropped_identically_on_all_members()
     {
-        var seed = FreshSeed.Draw();
+        var seed = FreshSeed.Next();
         output.WriteLine($"seed {seed}");
         var random = new Random(seed);
         var channel = new OrderedChannel(3, seed);
@@ -23,7 +23,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
         channel.Settle();
         for (var round = 0; round < Rounds; round++)
         {
-            channel.Nodes[random.Next(3)].SubmitRaw(Spoiled(random, channel.Nodes[0].Ring!.Id)); // not null: the ring was formed above
+            channel.Nodes[random.Next(3)].SubmitRaw(CorruptedMessage(random, channel.Nodes[0].Ring!.Id)); // not null: the ring was formed above
             if (random.Next(1000) == 0) channel.Form([0], [1, 2]);
             if (random.Next(500) != 0) continue;
             channel.Form([0, 1, 2]);
@@ -35,12 +35,12 @@ public sealed class FuzzTests(ITestOutputHelper output)
 
             if (random.Next(2) == 0) channel.Form([0, 1, 2]);
             channel.Settle();
-            AssertAlike(channel);
+            AssertSameGroups(channel);
         }
 
         channel.Form([0, 1, 2]);
         channel.Settle();
-        AssertAlike(channel);
+        AssertSameGroups(channel);
         var counters = channel.Nodes[0].Core.Counters;
         foreach (var error in Enum.GetValues<GroupError>())
         {
@@ -50,7 +50,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Taking_a_join_list_allocates_at_most_four_times_its_bytes_and_a_kibibyte()
+    public void Receiving_a_join_list_allocates_at_most_four_times_its_size_plus_1_KiB()
     {
         var random = new Random(5);
         var member = new ViewMember(new Links.NodeId(1), 1);
@@ -60,9 +60,9 @@ public sealed class FuzzTests(ITestOutputHelper output)
         var worst = 0.0;
         for (var round = 0; round < 20_000; round++)
         {
-            byte[][] messages = [.. Enumerable.Range(0, 4).Select(part => JoinList(random, ring, (uint)part))];
+            byte[][] messages = [.. Enumerable.Range(0, 4).Select(part => RandomJoinList(random, ring, (uint)part))];
             // The runtime occasionally allocates on this thread for its own purposes. Measure twice and take the lower value.
-            var (first, second) = (Allocated(messages), Allocated(messages));
+            var (first, second) = (MeasureAllocations(messages), MeasureAllocations(messages));
             for (var part = 0; part < first.Count; part++)
             {
                 var allocated = Math.Min(first[part], second[part]);
@@ -73,7 +73,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
 
         output.WriteLine($"worst case: allocated {worst:F1} times the message size");
 
-        List<long> Allocated(byte[][] messages)
+        List<long> MeasureAllocations(byte[][] messages)
         {
             var lists = new JoinLists();
             lists.Begin(view);
@@ -91,7 +91,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Parts_without_end_do_not_fill_the_memory()
+    public void Empty_non_final_join_list_part_is_rejected_so_that_parts_cannot_accumulate()
     {
         var member = new ViewMember(new Links.NodeId(1), 1);
         var ring = new RingId(member.Node, 1, 1);
@@ -105,7 +105,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
         Assert.Empty(lists.All[0].List.Parts);
     }
 
-    private static void AssertAlike(OrderedChannel channel)
+    private static void AssertSameGroups(OrderedChannel channel)
     {
         var first = channel.Nodes[0].Core;
         foreach (var node in channel.Nodes)
@@ -115,23 +115,23 @@ public sealed class FuzzTests(ITestOutputHelper output)
         }
     }
 
-    private static byte[] Spoiled(Random random, RingId ring)
+    private static byte[] CorruptedMessage(Random random, RingId ring)
     {
         byte[] message = random.Next(7) switch
         {
-            0 => Bytes(random),
-            1 => JoinList(random, ring, (uint)random.Next(2)),
-            2 => [1, (byte)random.Next(6), .. Bytes(random)],
+            0 => RandomBytes(random),
+            1 => RandomJoinList(random, ring, (uint)random.Next(2)),
+            2 => [1, (byte)random.Next(6), .. RandomBytes(random)],
             3 => [3, (byte)random.Next(4), (byte)random.Next(6), (byte)random.Next(6)],
             4 => [2, (byte)random.Next(6), (byte)random.Next(3), 0, (byte)random.Next(256)],
-            5 => [(byte)random.Next(6), .. Bytes(random)],
+            5 => [(byte)random.Next(6), .. RandomBytes(random)],
             _ => [2, (byte)random.Next(100), (byte)random.Next(3), 0, (byte)'a'],
         };
         if (message.Length > 0 && random.Next(3) == 0) message[random.Next(message.Length)] ^= (byte)(1 << random.Next(8));
         return random.Next(4) == 0 ? message[..random.Next(message.Length + 1)] : message;
     }
 
-    private static byte[] JoinList(Random random, RingId ring, uint part)
+    private static byte[] RandomJoinList(Random random, RingId ring, uint part)
     {
         var message = new byte[64];
         var length = GroupWire.WriteJoinListHeader(message, part, ring);
@@ -148,7 +148,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
         return [.. message[..length], .. body];
     }
 
-    private static byte[] Bytes(Random random)
+    private static byte[] RandomBytes(Random random)
     {
         var bytes = new byte[random.Next(60)];
         random.NextBytes(bytes);

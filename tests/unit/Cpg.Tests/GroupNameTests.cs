@@ -33,23 +33,23 @@ public sealed class GroupNameTests
     [InlineData("\ue000", "private-use character")]
     [InlineData("\u0378", "unassigned character")]
     [InlineData("\ufdd0", "unassigned character")]
-    public void Names_that_could_deceive_or_spoil_a_terminal_are_refused_in_words(string name, string why)
+    public void Misleading_or_terminal_unsafe_names_are_rejected_with_a_reason(string name, string expectedReason)
     {
-        var sentence = GroupName.Check(name);
+        var error = GroupName.Check(name);
 
-        Assert.Contains(why, sentence, StringComparison.Ordinal);
-        Assert.DoesNotContain(sentence!, char.IsControl); // not null: checked by Assert.Contains
+        Assert.Contains(expectedReason, error, StringComparison.Ordinal);
+        Assert.DoesNotContain(error!, char.IsControl); // not null: checked by Assert.Contains
     }
 
     [Fact]
-    public void Half_of_a_surrogate_pair_is_refused()
+    public void Unpaired_surrogate_is_rejected()
     {
         Assert.Contains("an unpaired surrogate (U+D800) at position 1", GroupName.Check("\ud800"), StringComparison.Ordinal);
         Assert.Contains("an unpaired surrogate (U+DC00) at position 2", GroupName.Check("a\udc00b"), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void A_name_has_at_most_255_bytes()
+    public void Name_is_limited_to_255_bytes()
     {
         Assert.Null(GroupName.Check(new string('a', 255)));
         Assert.Contains("256 bytes", GroupName.Check(new string('a', 256)), StringComparison.Ordinal);
@@ -65,10 +65,10 @@ public sealed class GroupNameTests
     [InlineData(new byte[] { (byte)'a', 0xE2, 0x82 })]
     [InlineData(new byte[] { (byte)'a', 7 })]
     [InlineData(new byte[] { 0xC2, 0x85 })]
-    public void Bytes_that_are_no_name_under_any_runtime_are_refused_from_other_nodes(byte[] bytes) => Assert.False(GroupName.IsWellFormed(bytes));
+    public void Name_from_a_peer_is_rejected_if_empty_invalid_UTF8_or_with_control_characters(byte[] bytes) => Assert.False(GroupName.IsWellFormed(bytes));
 
     [Fact]
-    public void A_character_that_another_runtime_may_know_is_accepted_from_other_nodes()
+    public void Unassigned_character_is_rejected_locally_but_accepted_from_a_peer()
     {
         // All members must accept or drop a join identically, even if their runtimes have different Unicode tables.
         Assert.NotNull(GroupName.Check("\u0378"));
@@ -76,7 +76,7 @@ public sealed class GroupNameTests
     }
 
     [Fact]
-    public void Names_are_ordered_by_their_bytes()
+    public void Names_sort_in_UTF8_byte_order()
     {
         string[] names = ["", "a", "aa", "b", "\uffe5", "\U0001F980", "\U0001F980a", "\ud7ff", "z", "ß"];
         var byBytes = names.OrderBy(name => Convert.ToHexString(Encoding.UTF8.GetBytes(name)), StringComparer.Ordinal).ToArray();

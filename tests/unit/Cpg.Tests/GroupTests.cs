@@ -8,9 +8,9 @@ namespace Membership.Cpg.Tests;
 public sealed class GroupTests
 {
     [Fact]
-    public void A_join_is_seen_by_all_at_one_place_and_slots_count_from_one()
+    public void Joins_are_delivered_in_the_same_order_on_all_nodes_and_slots_start_at_one()
     {
-        var channel = Formed(2);
+        var channel = CreateFormedChannel(2);
         Assert.Equal(new JoinResult(GroupStatus.Accepted, 1), channel.Nodes[0].Join(7, "a"));
         Assert.Equal(new JoinResult(GroupStatus.Accepted, 2), channel.Nodes[0].Join(7, "b"));
         Assert.Empty(channel.Nodes[0].Changes);
@@ -24,9 +24,9 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public void A_slot_is_never_given_again()
+    public void Slot_is_never_reused()
     {
-        var channel = Formed(1);
+        var channel = CreateFormedChannel(1);
         var first = channel.Nodes[0].Join(1, "a").Slot;
         channel.Settle();
         channel.Nodes[0].Leave(first);
@@ -36,9 +36,9 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public void A_session_is_in_a_group_once_until_its_leave_is_ordered()
+    public void Session_cannot_rejoin_a_group_until_its_leave_is_delivered()
     {
-        var node = Formed(1).Nodes[0];
+        var node = CreateFormedChannel(1).Nodes[0];
         var slot = node.Join(1, "a").Slot;
         Assert.Equal(GroupStatus.AlreadyJoined, node.Join(1, "a").Status);
         Assert.Equal(GroupStatus.Accepted, node.Join(2, "a").Status);
@@ -56,9 +56,9 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public void A_leave_may_follow_its_join_at_once()
+    public void Leave_is_allowed_before_the_join_is_delivered()
     {
-        var node = Formed(1).Nodes[0];
+        var node = CreateFormedChannel(1).Nodes[0];
         node.Leave(node.Join(1, "a").Slot);
         Drain(node);
 
@@ -67,9 +67,9 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public void Changes_of_a_group_are_counted_from_one_and_anew_when_it_was_empty()
+    public void Change_numbers_start_at_one_and_restart_after_the_group_becomes_empty()
     {
-        var node = Formed(1).Nodes[0];
+        var node = CreateFormedChannel(1).Nodes[0];
         var first = node.Join(1, "a").Slot;
         var second = node.Join(2, "a").Slot;
         node.Leave(first);
@@ -81,9 +81,9 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public void Each_group_of_a_session_that_ends_has_one_event_by_name()
+    public void Ending_a_session_produces_one_event_per_group_in_name_order()
     {
-        var channel = Formed(2);
+        var channel = CreateFormedChannel(2);
         foreach (var name in new[] { "c", "a", "b" }) channel.Nodes[0].Join(1, name);
         channel.Nodes[1].Join(5, "b");
         channel.Settle();
@@ -97,9 +97,9 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public void A_message_goes_to_nodes_with_members_and_carries_its_sender_and_place()
+    public void Message_is_delivered_with_its_sender_only_on_nodes_with_group_members()
     {
-        var channel = Formed(3);
+        var channel = CreateFormedChannel(3);
         var slot = channel.Nodes[0].Join(1, "a").Slot;
         channel.Nodes[1].Join(1, "a");
         channel.Settle();
@@ -112,9 +112,9 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public void A_message_sent_before_its_join_is_ordered_arrives_after_it()
+    public void Message_sent_while_the_join_is_pending_is_delivered_after_the_join()
     {
-        var node = Formed(1).Nodes[0];
+        var node = CreateFormedChannel(1).Nodes[0];
         node.Send(node.Join(1, "a").Slot, "early"u8);
         Drain(node);
 
@@ -122,9 +122,9 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public void What_cannot_be_sent_is_refused_with_its_reason()
+    public void Rejected_sends_and_joins_return_the_matching_status()
     {
-        var node = Formed(1).Nodes[0];
+        var node = CreateFormedChannel(1).Nodes[0];
         var slot = node.Join(1, "a").Slot;
 
         Assert.Equal(GroupStatus.TooLarge, node.Send(slot, new byte[(1 << 20) + 1]).Status);
@@ -139,9 +139,9 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public void Beyond_the_limit_of_memberships_a_join_is_refused_until_one_has_ended()
+    public void Join_is_rejected_at_the_local_membership_limit()
     {
-        var effects = Formed(1).Nodes[0];
+        var effects = CreateFormedChannel(1).Nodes[0];
         var core = new CpgNode(new CpgOptions { Self = effects.Name.Node, LocalMembershipsMax = 2 });
         core.Join(1, 0, "a", effects);
         core.Join(1, 0, "b", effects);
@@ -150,9 +150,9 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public void The_sender_of_a_message_ordered_after_its_membership_is_told()
+    public void Sender_is_notified_when_a_message_ordered_after_its_leave_is_dropped()
     {
-        var node = Formed(1).Nodes[0];
+        var node = CreateFormedChannel(1).Nodes[0];
         var slot = node.Join(1, "a").Slot;
         node.Join(2, "a");
         node.SubmitRaw(3, (byte)GroupReason.Leave, (byte)slot); // inject a leave that bypasses the node's local state
@@ -165,9 +165,9 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public void Groups_are_listed_by_their_bytes()
+    public void Groups_are_listed_in_UTF8_byte_order()
     {
-        var node = Formed(1).Nodes[0];
+        var node = CreateFormedChannel(1).Nodes[0];
         foreach (var name in new[] { "\U0001F980", "z", "ß", "\uffe5", "a" }) node.Join(1, name);
         Drain(node);
 
@@ -178,7 +178,7 @@ public sealed class GroupTests
     [Fact]
     public void Malformed_messages_are_counted_by_reason()
     {
-        var channel = Formed(2);
+        var channel = CreateFormedChannel(2);
         var node = channel.Nodes[0];
         node.Join(1, "a");
         channel.Settle();
@@ -207,7 +207,7 @@ public sealed class GroupTests
         }
     }
 
-    private static OrderedChannel Formed(int nodes)
+    private static OrderedChannel CreateFormedChannel(int nodes)
     {
         var channel = new OrderedChannel(nodes);
         channel.Form([.. Enumerable.Range(0, nodes)]);

@@ -16,7 +16,7 @@ public sealed class GroupWireTests
     [InlineData(2_097_152u, 5)]
     [InlineData(268_435_456u, 6)]
     [InlineData(uint.MaxValue, 6)]
-    public void A_message_has_two_to_six_bytes_before_its_payload(uint slot, int expected)
+    public void Message_header_is_two_to_six_bytes_depending_on_the_slot(uint slot, int expected)
     {
         Span<byte> header = stackalloc byte[GroupWire.MessageHeaderBytesMax];
 
@@ -35,7 +35,7 @@ public sealed class GroupWireTests
     [InlineData(new byte[] { 0xFF, 0x80, 0x00 })]
     [InlineData(new byte[] { 0xFF, 0xFF, 0xFF, 0xFF, 0x10 })]
     [InlineData(new byte[] { 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0x01 })]
-    public void A_number_that_is_cut_too_long_or_not_in_its_shortest_form_is_refused(byte[] bytes)
+    public void Truncated_overlong_or_non_canonical_varint_is_rejected(byte[] bytes)
     {
         var reader = new GroupMessageReader(bytes);
         reader.ReadVarint();
@@ -45,9 +45,9 @@ public sealed class GroupWireTests
     }
 
     [Fact]
-    public void A_join_list_of_many_groups_is_split_and_read_again()
+    public void Large_join_list_is_split_into_parts_and_round_trips()
     {
-        var effects = new Parts();
+        var effects = new ControlMessageRecorder();
         var table = new GroupTable(new NodeId(1));
         var node = table.AddNode(new ViewMember(new NodeId(1), 7));
         var expected = new List<(string, JoinListEntry)>();
@@ -85,7 +85,7 @@ public sealed class GroupWireTests
     }
 
     [Fact]
-    public void A_join_list_that_repeats_a_session_or_goes_backwards_is_refused()
+    public void Join_list_with_duplicate_unsorted_or_invalid_entries_is_rejected()
     {
         Assert.True(new JoinList().TryAdd([1, (byte)'a', 2, 1, 1, 0, 2, 2, 0, 1, (byte)'b', 1, 3, 1, 0]));
         Assert.False(new JoinList().TryAdd([1, (byte)'a', 2, 1, 1, 0, 2, 1, 0]));
@@ -96,7 +96,7 @@ public sealed class GroupWireTests
         Assert.False(new JoinList().TryAdd([1, (byte)'a', 0xFF, 0xFF, 0xFF, 0xFF, 0x0F, 1, 1, 0]));
     }
 
-    private sealed class Parts : ICpgEffects
+    private sealed class ControlMessageRecorder : ICpgEffects
     {
         public List<byte[]> Submitted { get; } = [];
 

@@ -15,23 +15,23 @@ public sealed class ModelTests(ITestOutputHelper output)
     private static readonly string[] Names = ["a", "b", "größe", "\U0001F980", "a b"];
 
     [Fact]
-    public void No_history_breaks_an_invariant()
+    public void Random_histories_violate_no_invariant()
     {
-        var first = FreshSeed.Draw();
+        var first = FreshSeed.Next();
         output.WriteLine($"seeds {first} to {first + Runs - 1}");
         var total = new Tally();
         for (var seed = first; seed < first + Runs; seed++) total = total.Plus(Run(seed));
         output.WriteLine(total.ToString());
 
         Assert.True(total.Deliveries > 50 * Runs && total.Changes > 100 * Runs, $"the runs produced too few deliveries or group changes: {total}");
-        Assert.True(total.Synchronisations > Runs && total.Cut > Runs, $"the runs produced too few started or aborted join list exchanges: {total}");
+        Assert.True(total.Synchronisations > Runs && total.AbortedSynchronisations > Runs, $"the runs produced too few started or aborted join list exchanges: {total}");
     }
 
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void Fixed_seeds_break_nothing(int seed) => Run(seed);
+    public void Histories_from_fixed_seeds_violate_no_invariant(int seed) => Run(seed);
 
     private static Tally Run(int seed)
     {
@@ -39,13 +39,13 @@ public sealed class ModelTests(ITestOutputHelper output)
         var count = random.Next(2, 6);
         var channel = new OrderedChannel(count, seed + 1);
         var all = Enumerable.Range(0, count).ToArray();
-        var eager = random.NextDouble();
-        var changeful = random.NextDouble() * random.NextDouble() * 0.05;
+        var deliveryBurstProbability = random.NextDouble();
+        var viewChangeProbability = random.NextDouble() * random.NextDouble() * 0.05;
         channel.Form(all);
         for (var step = 0; step < Steps; step++)
         {
-            if (random.NextDouble() < changeful) ChangeViews(channel, random);
-            else Act(channel.Nodes[random.Next(count)], random, eager);
+            if (random.NextDouble() < viewChangeProbability) ChangeViews(channel, random);
+            else RunRandomAction(channel.Nodes[random.Next(count)], random, deliveryBurstProbability);
         }
 
         foreach (var position in all)
@@ -66,7 +66,7 @@ public sealed class ModelTests(ITestOutputHelper output)
             counters.Sum(one => one.Dropped(GroupError.NotSynchronised)), counters.Sum(one => one.Dropped(GroupError.StaleJoinList)));
     }
 
-    private static void Act(ChannelNode node, Random random, double eager)
+    private static void RunRandomAction(ChannelNode node, Random random, double deliveryBurstProbability)
     {
         var slot = node.Slot(random.Next(6));
         switch (random.Next(20))
@@ -78,7 +78,7 @@ public sealed class ModelTests(ITestOutputHelper output)
             case < 13: node.OrderNext(); break;
             default:
                 node.DeliverNext();
-                while (random.NextDouble() < eager && node.DeliverNext())
+                while (random.NextDouble() < deliveryBurstProbability && node.DeliverNext())
                 {
                 }
 
@@ -89,23 +89,23 @@ public sealed class ModelTests(ITestOutputHelper output)
     private static void ChangeViews(OrderedChannel channel, Random random)
     {
         while (random.Next(4) == 0) channel.Restart(random.Next(channel.Nodes.Count));
-        var sides = random.Next(1, 4);
-        var components = Enumerable.Range(0, channel.Nodes.Count).GroupBy(_ => random.Next(sides)).Select(side => side.ToArray()).ToList();
+        var partitionCount = random.Next(1, 4);
+        var components = Enumerable.Range(0, channel.Nodes.Count).GroupBy(_ => random.Next(partitionCount)).Select(partition => partition.ToArray()).ToList();
         if (random.Next(4) == 0)
         {
             // Only some members install their view before the next view forms.
             foreach (var component in components) channel.FormPartly(component, [.. component.Where(_ => random.Next(2) == 0)]);
-            var again = random.Next(1, 4);
-            components = [.. Enumerable.Range(0, channel.Nodes.Count).GroupBy(_ => random.Next(again)).Select(side => side.ToArray())];
+            var nextPartitionCount = random.Next(1, 4);
+            components = [.. Enumerable.Range(0, channel.Nodes.Count).GroupBy(_ => random.Next(nextPartitionCount)).Select(partition => partition.ToArray())];
         }
 
         foreach (var component in components) channel.Form(component);
     }
 
-    private readonly record struct Tally(long Deliveries, long Changes, long Synchronisations, long Cut, long NotSynchronised, long Stale)
+    private readonly record struct Tally(long Deliveries, long Changes, long Synchronisations, long AbortedSynchronisations, long NotSynchronised, long Stale)
     {
         public Tally Plus(Tally other) => new(
-            Deliveries + other.Deliveries, Changes + other.Changes, Synchronisations + other.Synchronisations, Cut + other.Cut,
+            Deliveries + other.Deliveries, Changes + other.Changes, Synchronisations + other.Synchronisations, AbortedSynchronisations + other.AbortedSynchronisations,
             NotSynchronised + other.NotSynchronised, Stale + other.Stale);
     }
 }

@@ -20,7 +20,7 @@ internal sealed class OrderedChannel
 {
     private readonly Random _random;
     private ulong _ringSequence;
-    private ulong _boots;
+    private ulong _lastIncarnation;
 
     private readonly int _messageBytes;
 
@@ -28,7 +28,7 @@ internal sealed class OrderedChannel
     {
         _messageBytes = messageBytes;
         _random = new Random(seed);
-        for (var i = 0; i < nodes; i++) Nodes.Add(Boot((ushort)(i + 1)));
+        for (var i = 0; i < nodes; i++) Nodes.Add(CreateNode((ushort)(i + 1)));
     }
 
     public HistoryChecker History { get; } = new();
@@ -39,7 +39,7 @@ internal sealed class OrderedChannel
     public void Restart(int position)
     {
         History.Crashed(Nodes[position].Incarnation, 0);
-        Nodes[position] = Boot(Nodes[position].Name.Node.Value);
+        Nodes[position] = CreateNode(Nodes[position].Name.Node.Value);
     }
 
     /// <summary>Forms one view for each set of nodes. A node that is in no set keeps its old view and is not notified.</summary>
@@ -53,10 +53,10 @@ internal sealed class OrderedChannel
     {
         var nodes = component.Order().Select(position => Nodes[position]).ToList();
         var ring = new Ring(new RingId(nodes[0].Name.Node, ++_ringSequence, nodes[0].Name.Incarnation), [.. nodes.Select(node => node.Name)]);
-        foreach (var companions in nodes.GroupBy(node => node.Ring).ToList())
+        foreach (var fromSameRing in nodes.GroupBy(node => node.Ring).ToList())
         {
-            var old = companions.Key;
-            var moving = companions.Where(node => installing.Contains(Nodes.IndexOf(node))).ToList();
+            var old = fromSameRing.Key;
+            var moving = fromSameRing.Where(node => installing.Contains(Nodes.IndexOf(node))).ToList();
             if (moving.Count == 0) continue;
             if (old is null)
             {
@@ -66,19 +66,19 @@ internal sealed class OrderedChannel
 
             // The regular view ends at the same log position for all members of the transitional view, at or after the last message that any of them
             // delivered. Later messages may be lost, unless a member of the transitional view sent them.
-            var regularEnd = _random.Next(companions.Max(node => node.Delivered), old.Log.Count + 1);
-            var cut = _random.Next(regularEnd, old.Log.Count + 1);
-            ViewMember[] together = [.. companions.Select(node => node.Name)];
+            var regularEnd = _random.Next(fromSameRing.Max(node => node.Delivered), old.Log.Count + 1);
+            var firstLost = _random.Next(regularEnd, old.Log.Count + 1);
+            ViewMember[] transitionalMembers = [.. fromSameRing.Select(node => node.Name)];
             foreach (var node in moving)
             {
                 while (node.Delivered < regularEnd) node.DeliverNext();
-                node.InstallTransitional(ring, together);
+                node.InstallTransitional(ring, transitionalMembers);
                 for (var at = regularEnd; at < old.Log.Count; at++)
                 {
-                    if (at < cut || together.Any(member => member.Node == old.Log[at].Delivery.Sender)) node.Deliver(at);
+                    if (at < firstLost || transitionalMembers.Any(member => member.Node == old.Log[at].Delivery.Sender)) node.Deliver(at);
                 }
 
-                node.Install(ring, together);
+                node.Install(ring, transitionalMembers);
             }
         }
     }
@@ -102,10 +102,10 @@ internal sealed class OrderedChannel
         }
     }
 
-    private ChannelNode Boot(ushort number)
+    private ChannelNode CreateNode(ushort number)
     {
-        var name = new ViewMember(new NodeId(number), ++_boots);
-        return new ChannelNode(name, History, History.Begin(name), _messageBytes);
+        var name = new ViewMember(new NodeId(number), ++_lastIncarnation);
+        return new ChannelNode(name, History, History.AddIncarnation(name), _messageBytes);
     }
 }
 
@@ -208,16 +208,16 @@ internal sealed class ChannelNode : ICpgEffects
         Core.OnMessage(delivery, payload, this);
     }
 
-    public void InstallTransitional(Ring next, IReadOnlyList<ViewMember> together)
+    public void InstallTransitional(Ring next, IReadOnlyList<ViewMember> transitionalMembers)
     {
         var old = Ring!; // not null: only called for a node that has an old ring
-        Install(new View(new ViewId(next.Id, old.Id), together, _view, [], [.. old.Members.Except(together)]));
+        Install(new View(new ViewId(next.Id, old.Id), transitionalMembers, _view, [], [.. old.Members.Except(transitionalMembers)]));
     }
 
-    public void Install(Ring ring, IReadOnlyList<ViewMember> together)
+    public void Install(Ring ring, IReadOnlyList<ViewMember> transitionalMembers)
     {
         (Ring, Delivered) = (ring, 0);
-        Install(new View(ViewId.Regular(ring.Id), ring.Members, _view, [.. ring.Members.Except(together)], []));
+        Install(new View(ViewId.Regular(ring.Id), ring.Members, _view, [.. ring.Members.Except(transitionalMembers)], []));
     }
 
     public SubmitResult Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level)
@@ -237,13 +237,13 @@ internal sealed class ChannelNode : ICpgEffects
     {
         _history.GroupChanged(Incarnation, 0, change);
         Changes.Add(change);
-        Log.Add($"{change.Group}: {change.Reason} +({Text(change.Joined)}) -({Text(change.Left)}) = ({Text(change.Members)})");
+        Log.Add($"{change.Group}: {change.Reason} +({FormatMembers(change.Joined)}) -({FormatMembers(change.Left)}) = ({FormatMembers(change.Members)})");
     }
 
     public void Message(in GroupDelivery message, ReadOnlySpan<byte> payload)
     {
         _history.GroupMessage(Incarnation, 0, message, Hash(payload), payload.Length);
-        Log.Add($"{message.Group}: {Text([message.Sender])} says {System.Text.Encoding.UTF8.GetString(payload)}");
+        Log.Add($"{message.Group}: {FormatMembers([message.Sender])} says {System.Text.Encoding.UTF8.GetString(payload)}");
     }
 
     public void Dropped(ulong counter)
@@ -255,7 +255,7 @@ internal sealed class ChannelNode : ICpgEffects
     private void Install(View view)
     {
         _view = view.Id;
-        if (view.Transitional) _history.GroupsKnown(Incarnation, !Core.IsSynchronising);
+        if (view.Transitional) _history.RecordJoinListStatus(Incarnation, !Core.IsSynchronising);
         _history.Installed(Incarnation, 0, view.Id, view.Members);
         Log.Add($"{(view.Transitional ? "transitional" : "view")} ({string.Join(' ', view.Members.Select(member => member.Node.Value))})");
         Core.OnView(view, this);
@@ -268,5 +268,5 @@ internal sealed class ChannelNode : ICpgEffects
         return hash;
     }
 
-    private static string Text(IEnumerable<GroupMember> members) => string.Join(' ', members.Select(member => $"{member.Node}.{member.Session}"));
+    private static string FormatMembers(IEnumerable<GroupMember> members) => string.Join(' ', members.Select(member => $"{member.Node}.{member.Session}"));
 }

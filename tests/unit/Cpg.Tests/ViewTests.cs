@@ -7,9 +7,9 @@ namespace Membership.Cpg.Tests;
 public sealed class ViewTests
 {
     [Fact]
-    public void Members_of_lost_nodes_leave_with_one_event_per_group_before_any_message_of_the_view()
+    public void NodeDown_is_reported_once_per_group_before_any_message_of_the_new_view()
     {
-        var channel = Joined(3, "b", "a");
+        var channel = CreateWithGroups(3, "b", "a");
         channel.Nodes[0].Send(1, "before"u8);
         channel.Form([0, 1]);
         channel.Settle();
@@ -22,9 +22,9 @@ public sealed class ViewTests
     }
 
     [Fact]
-    public void Both_sides_of_a_merge_get_the_others_members_before_any_message()
+    public void Merged_partitions_learn_each_others_members_before_any_message()
     {
-        var channel = Joined(3, "a");
+        var channel = CreateWithGroups(3, "a");
         channel.Form([0, 1], [2]);
         channel.Settle();
         channel.Nodes[2].Join(9, "a");
@@ -39,9 +39,9 @@ public sealed class ViewTests
     }
 
     [Fact]
-    public void A_node_that_comes_back_with_another_boot_is_another_node()
+    public void Restarted_node_is_treated_as_a_new_node_and_its_old_members_are_removed()
     {
-        var channel = Joined(2, "a");
+        var channel = CreateWithGroups(2, "a");
         channel.Restart(1);
         channel.Nodes[1].Join(4, "a");
         channel.Form([0, 1]);
@@ -52,9 +52,9 @@ public sealed class ViewTests
     }
 
     [Fact]
-    public void A_node_that_went_another_way_and_is_back_in_the_next_view_left_in_between()
+    public void Node_returning_from_another_ring_is_reported_as_NodeDown_then_NodeUp()
     {
-        var channel = Joined(2, "a");
+        var channel = CreateWithGroups(2, "a");
         channel.Form([1]);
         channel.Form([0, 1]);
         channel.Settle();
@@ -63,9 +63,9 @@ public sealed class ViewTests
     }
 
     [Fact]
-    public void Nothing_of_a_new_view_takes_effect_until_all_join_lists_are_in()
+    public void Joins_and_messages_of_a_new_view_are_buffered_until_all_join_lists_arrive()
     {
-        var channel = Strangers();
+        var channel = CreateJustMerged();
         Order(channel.Nodes[0], channel.Nodes[0].Queued); // orders the join list, then the join and the message
         Deliver(channel);
 
@@ -80,9 +80,9 @@ public sealed class ViewTests
     }
 
     [Fact]
-    public void What_waited_when_its_view_ends_takes_effect_in_it_for_those_who_know_its_sender()
+    public void Buffered_events_are_delivered_at_the_end_of_the_view_on_nodes_that_know_the_sender()
     {
-        var channel = Strangers();
+        var channel = CreateJustMerged();
         Order(channel.Nodes[0], channel.Nodes[0].Queued);
         Deliver(channel);
 
@@ -97,9 +97,9 @@ public sealed class ViewTests
     }
 
     [Fact]
-    public void Lists_of_a_view_that_is_over_mean_nothing()
+    public void Join_lists_of_an_earlier_view_are_dropped_as_stale()
     {
-        var channel = Strangers();
+        var channel = CreateJustMerged();
         channel.Form([0, 1]);
         Assert.Equal(1, channel.Nodes[1].Queued); // the previous view's join list; the new list is submitted once that one is ordered
         channel.Nodes[1].OrderNext();
@@ -114,11 +114,11 @@ public sealed class ViewTests
     }
 
     [Fact]
-    public void A_list_that_makes_no_sense_holds_up_nobody_and_brings_nobody()
+    public void Malformed_join_list_does_not_block_synchronisation_and_adds_no_members()
     {
-        var channel = Strangers();
-        channel.Nodes[0].Core.OnMessage(Place(channel, 1), [4, 7], channel.Nodes[0]);
-        channel.Nodes[1].Core.OnMessage(Place(channel, 1), [4, 7], channel.Nodes[1]);
+        var channel = CreateJustMerged();
+        channel.Nodes[0].Core.OnMessage(CreateDelivery(channel, 1), [4, 7], channel.Nodes[0]);
+        channel.Nodes[1].Core.OnMessage(CreateDelivery(channel, 1), [4, 7], channel.Nodes[1]);
         Assert.Equal(1, channel.Nodes[0].Core.Counters.Dropped(GroupError.Malformed));
         Order(channel.Nodes[0], 1);
         Deliver(channel);
@@ -131,14 +131,14 @@ public sealed class ViewTests
     }
 
     [Fact]
-    public void A_list_that_contradicts_what_some_know_is_believed_by_all_alike()
+    public void Join_list_that_contradicts_local_state_is_applied_identically_on_all_nodes()
     {
-        var channel = Strangers();
+        var channel = CreateJustMerged();
         var list = new byte[64];
         var length = GroupWire.WriteJoinListHeader(list, 0, channel.Nodes[0].Ring!.Id); // not null: the two nodes have merged into this ring
         list[1] = GroupWire.LastPart;
         list = [.. list[..length], 1, (byte)'a', 2, 1, 9, 0, 1, 10, 0]; // assigns slot 1 twice: to session 9 and to session 10
-        foreach (var node in channel.Nodes) node.Core.OnMessage(Place(channel, 1), list, node);
+        foreach (var node in channel.Nodes) node.Core.OnMessage(CreateDelivery(channel, 1), list, node);
         Order(channel.Nodes[0], 1);
         Deliver(channel);
 
@@ -147,9 +147,9 @@ public sealed class ViewTests
     }
 
     [Fact]
-    public void While_too_much_waits_for_the_join_lists_sends_are_refused()
+    public void Sends_are_rejected_while_the_synchronisation_buffer_is_full()
     {
-        var channel = Strangers();
+        var channel = CreateJustMerged();
         var node = channel.Nodes[0];
         while (node.OrderNext())
         {
@@ -170,9 +170,9 @@ public sealed class ViewTests
     }
 
     [Fact]
-    public void A_view_of_strangers_to_nobody_needs_no_list()
+    public void View_that_only_loses_nodes_needs_no_join_list_exchange()
     {
-        var channel = Joined(3, "a");
+        var channel = CreateWithGroups(3, "a");
         var before = channel.Nodes[0].Core.Counters.Synchronisations;
         channel.Form([0, 1]);
         channel.Form([0]);
@@ -183,7 +183,7 @@ public sealed class ViewTests
     }
 
     [Fact]
-    public void Lists_and_leaves_of_many_groups_fit_the_shortest_messages_a_ring_may_be_set_to()
+    public void Join_lists_and_leaves_of_many_groups_fit_the_minimum_message_size_limit()
     {
         var channel = new OrderedChannel(2, messageBytes: CpgOptions.MessageBytesMin);
         channel.Form([0], [1]);
@@ -201,7 +201,7 @@ public sealed class ViewTests
     }
 
     [Fact]
-    public void However_often_views_change_before_anything_is_ordered_one_join_list_waits()
+    public void Repeated_view_changes_queue_only_one_join_list()
     {
         var channel = new OrderedChannel(2, messageBytes: CpgOptions.MessageBytesMin);   // a small message limit splits the join list into several parts
         channel.Form([0], [1]);
@@ -212,22 +212,22 @@ public sealed class ViewTests
 
         channel.Settle();
         channel.Form([0, 1]);
-        var one = channel.Nodes.Select(node => node.Queued).ToArray();
+        var partsOfOneList = channel.Nodes.Select(node => node.Queued).ToArray();
         for (var flap = 0; flap < 100; flap++)
         {
             channel.Form([0], [1]);
             channel.Form([0, 1]);
         }
 
-        Assert.All(one, parts => Assert.InRange(parts, 2, 40));
-        Assert.Equal(one, channel.Nodes.Select(node => node.Queued));
+        Assert.All(partsOfOneList, parts => Assert.InRange(parts, 2, 40));
+        Assert.Equal(partsOfOneList, channel.Nodes.Select(node => node.Queued));
         channel.Settle();
         Assert.All(channel.Nodes, node => Assert.False(node.Core.IsSynchronising));
         Assert.All(channel.Nodes, node => Assert.Equal(2, node.Core.MembersOf("07 of a name that makes the list long enough for some parts").Count));
     }
 
     /// <summary>Creates two newly merged nodes, each with a member of group "a", before anything is ordered. Node 1 has queued a join to "b" and a message after its join list.</summary>
-    private static OrderedChannel Strangers()
+    private static OrderedChannel CreateJustMerged()
     {
         var channel = new OrderedChannel(2);
         channel.Form([0], [1]);
@@ -239,7 +239,7 @@ public sealed class ViewTests
         return channel;
     }
 
-    private static OrderedChannel Joined(int nodes, params string[] groups)
+    private static OrderedChannel CreateWithGroups(int nodes, params string[] groups)
     {
         var channel = new OrderedChannel(nodes);
         channel.Form([.. Enumerable.Range(0, nodes)]);
@@ -252,7 +252,7 @@ public sealed class ViewTests
         return channel;
     }
 
-    private static Delivery Place(OrderedChannel channel, int sender) =>
+    private static Delivery CreateDelivery(OrderedChannel channel, int sender) =>
         new(channel.Nodes[0].Ring!.Id, new Seq(1), 0, channel.Nodes[sender].Name.Node, channel.Nodes[sender].Name.Incarnation, 0, DeliveryLevel.Agreed, 2); // not null: the caller has formed the ring
 
     private static void Order(ChannelNode node, int count)

@@ -8,48 +8,48 @@ public sealed class ClusterTests
     [Theory]
     [InlineData(0, 1)]
     [InlineData(1, 1024)]
-    public void Tokens_leave_room_for_takings_and_rise_also_where_an_era_has_used_up_its_steps(uint rules, uint takings)
+    public void Fencing_tokens_reserve_a_range_for_local_acquisitions_and_increase_across_era_rollover(uint protocolVersion, uint acquisitionsAllowed)
     {
-        var cluster = new LockCluster { Rules = rules, StepsMax = 10 };
+        var cluster = new LockCluster { ProtocolVersion = protocolVersion, StepsMax = 10 };
         var (n1, n2) = (cluster.Start(1, 11), cluster.Start(2, 21));
-        var session = n1.Open();
-        cluster.Form(n1, n2);
+        var session = n1.OpenSession();
+        cluster.FormFirstView(n1, n2);
         for (var request = 1UL; request <= 20; request++)
         {
-            n1.Ask(session, request: request);
-            cluster.Order();
-            n1.Input(() => n1.Locks.Release(session, request, n1));
-            cluster.Order();
+            n1.Acquire(session, request: request);
+            cluster.DeliverAll();
+            n1.RunInput(() => n1.Locks.Release(session, request, n1));
+            cluster.DeliverAll();
         }
 
-        var granted = n1.Heard.Where(static news => news.Kind == LockEventKind.Granted).ToList();
-        Assert.Equal(Enumerable.Repeat(takings, 20), granted.Select(static news => news.AcquisitionsAllowed));
-        Assert.All(granted.Zip(granted.Skip(1)), pair => Assert.True(pair.Second.Token >= pair.First.Token + takings));
-        Assert.Equal(rules > 0 ? [4, 5, 6, 7] : [4], n1.Eras);
+        var granted = n1.Events.Where(static lockEvent => lockEvent.Kind == LockEventKind.Granted).ToList();
+        Assert.Equal(Enumerable.Repeat(acquisitionsAllowed, 20), granted.Select(static lockEvent => lockEvent.AcquisitionsAllowed));
+        Assert.All(granted.Zip(granted.Skip(1)), pair => Assert.True(pair.Second.Token >= pair.First.Token + acquisitionsAllowed));
+        Assert.Equal(protocolVersion > 0 ? [4, 5, 6, 7] : [4], n1.Eras);
     }
 
     /// <summary>The absent peer may hold locks for as long as the partition lasts, but a lock that was released on this node is known to be free.</summary>
     [Fact]
-    public void A_node_alone_hands_its_locks_on_also_after_an_era_has_used_up_its_steps()
+    public void Isolated_quorate_node_keeps_granting_a_released_lock_across_era_rollover()
     {
-        var cluster = new LockCluster { Rules = 3, StepsMax = 10, QuorateAlone = [new NodeId(1), new NodeId(2)] };
+        var cluster = new LockCluster { ProtocolVersion = 3, StepsMax = 10, QuorateAlone = [new NodeId(1), new NodeId(2)] };
         var (n1, n2) = (cluster.Start(1, 11), cluster.Start(2, 21));
-        var session = n1.Open();
-        cluster.Form(n1, n2);
-        n1.Ask(session);
-        cluster.Order();
-        cluster.Install(8, true, n1);
-        cluster.Order();
+        var session = n1.OpenSession();
+        cluster.FormFirstView(n1, n2);
+        n1.Acquire(session);
+        cluster.DeliverAll();
+        cluster.InstallView(8, true, n1);
+        cluster.DeliverAll();
 
         for (var request = 1UL; request <= 20; request++)
         {
-            n1.Input(() => n1.Locks.Release(session, request, n1));
-            cluster.Order();
-            n1.Ask(session, request: request + 1);
-            cluster.Order();
+            n1.RunInput(() => n1.Locks.Release(session, request, n1));
+            cluster.DeliverAll();
+            n1.Acquire(session, request: request + 1);
+            cluster.DeliverAll();
         }
 
-        Assert.Equal(21, n1.Heard.Count(static news => news.Kind == LockEventKind.Granted));
+        Assert.Equal(21, n1.Events.Count(static lockEvent => lockEvent.Kind == LockEventKind.Granted));
     }
 
     /// <summary>
@@ -60,50 +60,50 @@ public sealed class ClusterTests
     [InlineData(1, false)]
     [InlineData(0, true)]
     [InlineData(1, true)]
-    public void What_is_given_back_again_in_a_later_view_may_have_another_holder_outside(uint rules, bool isBack)
+    public void Lock_whose_release_is_replayed_in_a_later_view_waits_for_leases_outside_the_view(uint protocolVersion, bool releasesAfterRejoin)
     {
-        var cluster = new LockCluster { Rules = rules };
+        var cluster = new LockCluster { ProtocolVersion = protocolVersion };
         var (n1, n2, n3) = (cluster.Start(1, 11), cluster.Start(2, 21), cluster.Start(3, 31));
-        var (first, next, waiting) = (n1.Open(), n1.Open(), n3.Open());
-        cluster.Form(n1, n2, n3);
-        n1.Ask(first);
-        cluster.Order();
-        n3.Ask(waiting);
-        for (var request = 2UL; request < 50; request++) n3.Ask(waiting, $"item {request}", request);   // makes the snapshot span many chunks
-        cluster.Order();
-        cluster.At(8);
-        cluster.Confirm(n1, n2, n3);
+        var (first, next, waiting) = (n1.OpenSession(), n1.OpenSession(), n3.OpenSession());
+        cluster.FormFirstView(n1, n2, n3);
+        n1.Acquire(first);
+        cluster.DeliverAll();
+        n3.Acquire(waiting);
+        for (var request = 2UL; request < 50; request++) n3.Acquire(waiting, $"item {request}", request);   // makes the snapshot span many chunks
+        cluster.DeliverAll();
+        cluster.SetTime(8);
+        cluster.ConfirmRing(n1, n2, n3);
 
-        cluster.At(11);
-        cluster.Install(8, true, n2, n3);
-        cluster.Install(9, false, n1);
-        cluster.Order();
-        cluster.At(11.2);
-        if (!isBack) n1.Input(() => n1.Locks.Release(first, 1, n1));
-        cluster.At(11.5);
-        cluster.Install(12, true, n1, n2, n3);
-        while (cluster.HasReports) cluster.OrderOne();
-        if (isBack) n1.Input(() => n1.Locks.Release(first, 1, n1));
-        while (cluster.HasOperations) cluster.OrderOne();
-        cluster.Confirm(n1, n2, n3);
+        cluster.SetTime(11);
+        cluster.InstallView(8, true, n2, n3);
+        cluster.InstallView(9, false, n1);
+        cluster.DeliverAll();
+        cluster.SetTime(11.2);
+        if (!releasesAfterRejoin) n1.RunInput(() => n1.Locks.Release(first, 1, n1));
+        cluster.SetTime(11.5);
+        cluster.InstallView(12, true, n1, n2, n3);
+        while (cluster.HasReports) cluster.DeliverNext();
+        if (releasesAfterRejoin) n1.RunInput(() => n1.Locks.Release(first, 1, n1));
+        while (cluster.HasOperations) cluster.DeliverNext();
+        cluster.ConfirmRing(n1, n2, n3);
         Assert.True(n1.Tables.IsReceivingSnapshot);
-        Assert.Equal(isBack, n3.Heard.Exists(news => news is { Request: 1, Kind: LockEventKind.Granted } && news.Session.Number == waiting));
+        Assert.Equal(releasesAfterRejoin, n3.Events.Exists(lockEvent => lockEvent is { Request: 1, Kind: LockEventKind.Granted } && lockEvent.Session.Number == waiting));
         var holdsUntil = n3.Tables.LeaseExpiresAt;
-        cluster.Lose();
+        cluster.DropMessages();
 
-        cluster.At(14.6);
-        var again = cluster.Start(2, 22);
-        cluster.Install(16, true, n1, again);
-        cluster.Order();
-        n1.Ask(next);
-        cluster.Order();
+        cluster.SetTime(14.6);
+        var restarted = cluster.Start(2, 22);
+        cluster.InstallView(16, true, n1, restarted);
+        cluster.DeliverAll();
+        n1.Acquire(next);
+        cluster.DeliverAll();
         Assert.True(cluster.Now < holdsUntil);
-        Assert.DoesNotContain(n1.Heard, news => news.Session.Number == next && news.Kind == LockEventKind.Granted);
+        Assert.DoesNotContain(n1.Events, lockEvent => lockEvent.Session.Number == next && lockEvent.Kind == LockEventKind.Granted);
 
-        cluster.At(25);
-        cluster.Tick(n1, again);
-        cluster.Confirm(n1, again);
-        Assert.Contains(n1.Heard, news => news.Session.Number == next && news.Kind == LockEventKind.Granted);
+        cluster.SetTime(25);
+        cluster.Tick(n1, restarted);
+        cluster.ConfirmRing(n1, restarted);
+        Assert.Contains(n1.Events, lockEvent => lockEvent.Session.Number == next && lockEvent.Kind == LockEventKind.Granted);
     }
 
     /// <summary>
@@ -113,103 +113,103 @@ public sealed class ClusterTests
     [InlineData(LockMode.ProtectedWrite, null, LockMode.Exclusive, false)]
     [InlineData(LockMode.ProtectedWrite, null, LockMode.Exclusive, true)]
     [InlineData(LockMode.Exclusive, LockMode.ProtectedRead, LockMode.ProtectedRead, false)]
-    public void An_older_table_gives_nothing_by_what_it_says_of_a_node_that_knows_a_newer_one(LockMode had, LockMode? keeps, LockMode outside, bool breaksUp)
+    public void Stale_table_does_not_grant_based_on_entries_of_a_node_that_saw_a_newer_table(LockMode initialMode, LockMode? downgradeMode, LockMode outsideMode, bool isViewInterrupted)
     {
-        var cluster = new LockCluster { Rules = 3 };
+        var cluster = new LockCluster { ProtocolVersion = 3 };
         var (n1, n2, n3, n4, n5) = (cluster.Start(1, 11), cluster.Start(2, 21), cluster.Start(3, 31), cluster.Start(4, 41), cluster.Start(5, 51));
-        var (first, second) = (n3.Open(), n2.Open());
-        cluster.Form(n1, n2, n3, n4, n5);
-        n3.Ask(first, mode: had);
-        cluster.Order();
-        cluster.Install(8, true, n2, n3, n4);
-        cluster.Install(9, false, n1, n5);
-        cluster.Order();
-        cluster.At(9);
-        cluster.Confirm(n2, n3, n4);
-        cluster.At(12);
-        cluster.Confirm(n2, n3, n4);
+        var (first, second) = (n3.OpenSession(), n2.OpenSession());
+        cluster.FormFirstView(n1, n2, n3, n4, n5);
+        n3.Acquire(first, mode: initialMode);
+        cluster.DeliverAll();
+        cluster.InstallView(8, true, n2, n3, n4);
+        cluster.InstallView(9, false, n1, n5);
+        cluster.DeliverAll();
+        cluster.SetTime(9);
+        cluster.ConfirmRing(n2, n3, n4);
+        cluster.SetTime(12);
+        cluster.ConfirmRing(n2, n3, n4);
         cluster.Tick(n2, n3, n4);
-        if (keeps is { } less) n3.Input(() => n3.Locks.Convert(first, new LockOperation.Convert(first, 1, less, Waits: true), n3));
-        else n3.Input(() => n3.Locks.Release(first, 1, n3));
-        n2.Ask(second, mode: outside);
-        cluster.Order();
-        Assert.Equal(outside, Assert.Single(n2.Heard).Mode);
+        if (downgradeMode is { } weakerMode) n3.RunInput(() => n3.Locks.Convert(first, new LockOperation.Convert(first, 1, weakerMode, Waits: true), n3));
+        else n3.RunInput(() => n3.Locks.Release(first, 1, n3));
+        n2.Acquire(second, mode: outsideMode);
+        cluster.DeliverAll();
+        Assert.Equal(outsideMode, Assert.Single(n2.Events).Mode);
 
         n4 = cluster.Start(4, 42);
-        cluster.Install(12, true, n1, n4, n5);
-        n1.Ask(n1.Open(), mode: LockMode.ConcurrentRead);
-        cluster.Order();
-        cluster.Confirm(n1, n4, n5);
-        n3.Heard.Clear();
-        cluster.Install(16, true, n1, n3, n4, n5);
-        if (breaksUp)
+        cluster.InstallView(12, true, n1, n4, n5);
+        n1.Acquire(n1.OpenSession(), mode: LockMode.ConcurrentRead);
+        cluster.DeliverAll();
+        cluster.ConfirmRing(n1, n4, n5);
+        n3.Events.Clear();
+        cluster.InstallView(16, true, n1, n3, n4, n5);
+        if (isViewInterrupted)
         {
-            while (!n3.Tables.IsPrimary) cluster.OrderOne();
-            cluster.Lose();   // node 3 has adopted the stale table, and its corrections are not ordered yet
-            cluster.Install(20, true, n1, n3, n4, n5);
+            while (!n3.Tables.IsPrimary) cluster.DeliverNext();
+            cluster.DropMessages();   // node 3 has adopted the stale table, and its corrections are not ordered yet
+            cluster.InstallView(20, true, n1, n3, n4, n5);
         }
 
-        cluster.Order();
+        cluster.DeliverAll();
         Assert.True(cluster.Now < n2.Tables.LeaseExpiresAt);
-        Assert.DoesNotContain(n1.Heard.Concat(n3.Heard), static news => news.Kind == LockEventKind.Granted);
+        Assert.DoesNotContain(n1.Events.Concat(n3.Events), static lockEvent => lockEvent.Kind == LockEventKind.Granted);
 
-        cluster.At(18);
-        cluster.Confirm(n1, n3, n4, n5);
+        cluster.SetTime(18);
+        cluster.ConfirmRing(n1, n3, n4, n5);
         cluster.Tick(n1, n3, n4, n5);
-        Assert.Equal(keeps is null, n1.Heard.Exists(static news => news.Kind == LockEventKind.Granted));   // after a downgrade, node 3 holds the lock until its client's lease expires
+        Assert.Equal(downgradeMode is null, n1.Events.Exists(static lockEvent => lockEvent.Kind == LockEventKind.Granted));   // after a downgrade, node 3 holds the lock until its client's lease expires
     }
 
     [Fact]
-    public void A_circle_that_the_first_rules_overlooked_is_broken_when_newer_ones_begin()
+    public void Deadlock_missed_by_protocol_version_0_is_broken_after_the_protocol_upgrade()
     {
-        var cluster = new LockCluster { Rules = 0 };
+        var cluster = new LockCluster { ProtocolVersion = 0 };
         var (n1, n2) = (cluster.Start(1, 11), cluster.Start(2, 21));
-        var (one, other) = (n1.Open(), n2.Open());
-        cluster.Form(n1, n2);
-        void Ask(LockCluster.Member node, uint session, ulong request, string name, ulong firstOfWork)
+        var (one, other) = (n1.OpenSession(), n2.OpenSession());
+        cluster.FormFirstView(n1, n2);
+        void Acquire(LockCluster.Member node, uint session, ulong request, string name, ulong firstRequestOfWorkUnit)
         {
-            node.Input(() => node.Locks.Acquire(session, [new LockOperation.Acquire(session, request, name, LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: firstOfWork)], node));
-            cluster.Order();
+            node.RunInput(() => node.Locks.Acquire(session, [new LockOperation.Acquire(session, request, name, LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: firstRequestOfWorkUnit)], node));
+            cluster.DeliverAll();
         }
 
-        Ask(n1, one, 2, "b", firstOfWork: 1);   // the request for this work unit's first lock was lost in a view change
-        Ask(n2, other, 1, "a", firstOfWork: 0);
-        Ask(n2, other, 2, "b", firstOfWork: 1);
-        Ask(n1, one, 1, "a", firstOfWork: 0);
-        Assert.DoesNotContain(n1.Heard.Concat(n2.Heard), static news => news.Kind == LockEventKind.Deadlock);
+        Acquire(n1, one, 2, "b", firstRequestOfWorkUnit: 1);   // the request for this work unit's first lock was lost in a view change
+        Acquire(n2, other, 1, "a", firstRequestOfWorkUnit: 0);
+        Acquire(n2, other, 2, "b", firstRequestOfWorkUnit: 1);
+        Acquire(n1, one, 1, "a", firstRequestOfWorkUnit: 0);
+        Assert.DoesNotContain(n1.Events.Concat(n2.Events), static lockEvent => lockEvent.Kind == LockEventKind.Deadlock);
 
-        cluster.Rules = 3;
-        cluster.Install(8, true, n1, n2);
-        cluster.Order();
+        cluster.ProtocolVersion = 3;
+        cluster.InstallView(8, true, n1, n2);
+        cluster.DeliverAll();
 
-        Assert.Single(n1.Heard.Concat(n2.Heard), static news => news.Kind == LockEventKind.Deadlock);
+        Assert.Single(n1.Events.Concat(n2.Events), static lockEvent => lockEvent.Kind == LockEventKind.Deadlock);
     }
 
     /// <summary>Node 3 runs the first release and was briefly absent while the protocol version was raised. It treats every token as a lease renewal.</summary>
     [Fact]
-    public void What_a_member_has_that_cannot_learn_of_newer_rules_goes_to_nobody_until_it_has_left()
+    public void Locks_of_a_member_unaware_of_the_protocol_upgrade_are_not_reassigned_until_it_leaves()
     {
-        var cluster = new LockCluster { Rules = 3 };
+        var cluster = new LockCluster { ProtocolVersion = 3 };
         var (n1, n2, n3) = (cluster.Start(1, 11), cluster.Start(2, 21), cluster.Start(3, 31));
-        var (holder, waiting) = (n3.Open(), n1.Open());
-        cluster.Form(n1, n2, n3);
-        n3.Ask(holder);
-        n1.Ask(waiting);
-        cluster.Order();
+        var (holder, waiting) = (n3.OpenSession(), n1.OpenSession());
+        cluster.FormFirstView(n1, n2, n3);
+        n3.Acquire(holder);
+        n1.Acquire(waiting);
+        cluster.DeliverAll();
 
         bool IsGrantedIn(ulong view, double second)
         {
-            cluster.Install(view, true, n1, n2);
-            cluster.Order();
-            cluster.At(second);
-            cluster.Confirm(n1, n2);
+            cluster.InstallView(view, true, n1, n2);
+            cluster.DeliverAll();
+            cluster.SetTime(second);
+            cluster.ConfirmRing(n1, n2);
             cluster.Tick(n1, n2);
-            return n1.Heard.Exists(static news => news.Kind == LockEventKind.Granted);
+            return n1.Events.Exists(static lockEvent => lockEvent.Kind == LockEventKind.Granted);
         }
 
-        cluster.Unaware = [n3.Id];
+        cluster.UnawareMembers = [n3.Id];
         Assert.False(IsGrantedIn(8, 100));
-        cluster.Unaware = [];
+        cluster.UnawareMembers = [];
         Assert.False(IsGrantedIn(12, 105));
         Assert.True(IsGrantedIn(16, 106));
     }
@@ -218,57 +218,57 @@ public sealed class ClusterTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void What_most_nodes_have_forgotten_those_still_know_who_were_away_for_less_than_a_lease(bool breaksUp)
+    public void Locks_survive_a_majority_restart_if_the_remaining_node_rejoins_within_its_lease(bool isViewInterrupted)
     {
         var cluster = new LockCluster();
         var (n1, n2, n3) = (cluster.Start(1, 11), cluster.Start(2, 21), cluster.Start(3, 31));
-        var holder = n2.Open();
-        cluster.Form(n1, n2, n3);
-        n2.Ask(holder);
-        cluster.Order();
+        var holder = n2.OpenSession();
+        cluster.FormFirstView(n1, n2, n3);
+        n2.Acquire(holder);
+        cluster.DeliverAll();
 
-        cluster.At(7);
+        cluster.SetTime(7);
         (n1, n3) = (cluster.Start(1, 12), cluster.Start(3, 32));
-        var waiting = n1.Open();
-        cluster.Install(8, true, n1, n3);
-        n1.Ask(waiting);
-        cluster.Order();
-        cluster.At(8);
-        cluster.Install(12, true, n1, n2, n3);
-        if (breaksUp)
+        var waiting = n1.OpenSession();
+        cluster.InstallView(8, true, n1, n3);
+        n1.Acquire(waiting);
+        cluster.DeliverAll();
+        cluster.SetTime(8);
+        cluster.InstallView(12, true, n1, n2, n3);
+        if (isViewInterrupted)
         {
-            while (cluster.HasReports) cluster.OrderOne();
-            cluster.Lose();   // drops the snapshot that is in flight to the two restarted nodes
-            cluster.Install(16, true, n1, n3);
-            cluster.Order();
-            cluster.Install(20, true, n1, n2, n3);
+            while (cluster.HasReports) cluster.DeliverNext();
+            cluster.DropMessages();   // drops the snapshot that is in flight to the two restarted nodes
+            cluster.InstallView(16, true, n1, n3);
+            cluster.DeliverAll();
+            cluster.InstallView(20, true, n1, n2, n3);
         }
 
-        cluster.Order();
-        cluster.Confirm(n1, n2, n3);
-        cluster.Order();   // n1 repeats its request as soon as it is allowed to hold locks
-        Assert.Equal([LockEventKind.Granted, LockEventKind.Wanted], n2.Heard.Select(static news => news.Kind));
-        Assert.Empty(n1.Heard);
+        cluster.DeliverAll();
+        cluster.ConfirmRing(n1, n2, n3);
+        cluster.DeliverAll();   // n1 repeats its request as soon as it is allowed to hold locks
+        Assert.Equal([LockEventKind.Granted, LockEventKind.Wanted], n2.Events.Select(static lockEvent => lockEvent.Kind));
+        Assert.Empty(n1.Events);
 
-        n2.Input(() => n2.Locks.Release(holder, 1, n2));
-        cluster.Order();
-        Assert.Equal([LockEventKind.Granted], n1.Heard.Select(static news => news.Kind));
+        n2.RunInput(() => n2.Locks.Release(holder, 1, n2));
+        cluster.DeliverAll();
+        Assert.Equal([LockEventKind.Granted], n1.Events.Select(static lockEvent => lockEvent.Kind));
     }
 
     [Fact]
-    public void What_a_lost_node_had_is_named_once_others_may_have_it()
+    public void Locks_of_a_failed_node_are_reported_once_they_are_freed()
     {
         var cluster = new LockCluster();
         var (n1, n2, n3) = (cluster.Start(1, 11), cluster.Start(2, 21), cluster.Start(3, 31));
-        var session = n1.Open();
-        cluster.Form(n1, n2, n3);
-        foreach (var (name, request) in new[] { ("orders", 1UL), ("mail", 2UL), ("invoices", 3UL), ("rates", 4UL) }) n1.Ask(session, name, request);
-        cluster.Order();
-        cluster.Install(8, true, n2, n3);
-        cluster.Order();
+        var session = n1.OpenSession();
+        cluster.FormFirstView(n1, n2, n3);
+        foreach (var (name, request) in new[] { ("orders", 1UL), ("mail", 2UL), ("invoices", 3UL), ("rates", 4UL) }) n1.Acquire(session, name, request);
+        cluster.DeliverAll();
+        cluster.InstallView(8, true, n2, n3);
+        cluster.DeliverAll();
         Assert.Empty(n2.Freed);
 
-        cluster.At(60);
+        cluster.SetTime(60);
         cluster.Tick(n2, n3);
         foreach (var node in new[] { n2, n3 })
         {
@@ -278,50 +278,50 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public void Who_gives_back_more_locks_than_may_be_under_way_leaves_none()
+    public void Releasing_more_locks_than_the_in_flight_limit_releases_all_of_them()
     {
         const int count = 5000;
         var cluster = new LockCluster();
         var (n1, n2) = (cluster.Start(1, 11), cluster.Start(2, 21));
-        var session = n1.Open();
-        cluster.Form(n1, n2);
+        var session = n1.OpenSession();
+        cluster.FormFirstView(n1, n2);
         for (var request = 1UL; request <= count; request++)
         {
-            Assert.Equal(LockSubmitResult.Accepted, n1.Ask(session, $"item {request}", request));
-            cluster.Order();
+            Assert.Equal(LockSubmitResult.Accepted, n1.Acquire(session, $"item {request}", request));
+            cluster.DeliverAll();
         }
 
         Assert.Equal(count, n2.Locks.Entries.Count());
-        n1.Input(() =>
+        n1.RunInput(() =>
         {
             for (var request = 1UL; request <= count; request++) n1.Locks.Release(session, request, n1);
         });
-        cluster.Order();
+        cluster.DeliverAll();
 
         Assert.Empty(n2.Locks.Entries);
         Assert.NotNull(n1.Locks.Extend(session, cluster.Now, n1.Tables.LeaseExpiresAt, LockCluster.Lease));
-        Assert.Equal(LockSubmitResult.Accepted, n1.Ask(session, "item 1", count + 1));
+        Assert.Equal(LockSubmitResult.Accepted, n1.Acquire(session, "item 1", count + 1));
     }
 
     [Fact]
-    public void What_a_program_with_many_locks_leaves_is_swept_also_where_nobody_says_anything()
+    public void Locks_of_a_large_closed_session_are_swept_without_further_client_requests()
     {
         var cluster = new LockCluster();
         var (n1, n2) = (cluster.Start(1, 11), cluster.Start(2, 21));
-        var session = n2.Open();
-        cluster.Form(n1, n2);
+        var session = n2.OpenSession();
+        cluster.FormFirstView(n1, n2);
         for (var first = 1; first <= 11_000; first += LockOperation.BatchLocksMax)
         {
-            var asked = Enumerable.Range(first, LockOperation.BatchLocksMax).Select(number => new LockOperation.Acquire(session, (ulong)number, $"item {number}", LockMode.Exclusive, Waits: true)).ToList();
-            n2.Input(() => n2.Locks.Acquire(session, asked, n2));
-            cluster.Order();
+            var requests = Enumerable.Range(first, LockOperation.BatchLocksMax).Select(number => new LockOperation.Acquire(session, (ulong)number, $"item {number}", LockMode.Exclusive, Waits: true)).ToList();
+            n2.RunInput(() => n2.Locks.Acquire(session, requests, n2));
+            cluster.DeliverAll();
         }
 
         Assert.Equal(11_000, n1.Locks.Entries.Count());
-        n2.Input(() => n2.Locks.Close(session, isLost: false, n2));
-        cluster.OrderOne();
+        n2.RunInput(() => n2.Locks.Close(session, isLost: false, n2));
+        cluster.DeliverNext();
         Assert.Equal(11_000, n1.Locks.Entries.Count());
-        cluster.Order();
+        cluster.DeliverAll();
         Assert.Empty(n1.Locks.Entries);
         Assert.Empty(n2.Locks.Entries);
     }

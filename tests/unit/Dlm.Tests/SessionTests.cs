@@ -10,16 +10,16 @@ public sealed class SessionTests : ILockEffects
 {
     private static readonly NodeId Self = new(1);
     private static readonly TimeSpan Lease = TimeSpan.FromSeconds(1);
-    private static readonly Instant OthersEnd = new(9_000_000_000);
+    private static readonly Instant RemoteLeasesExpireAt = new(9_000_000_000);
 
-    private readonly List<LockEvent> _news = [];
+    private readonly List<LockEvent> _events = [];
     private readonly List<byte[]> _submitted = [];
-    private readonly List<LatencyHint> _whoWaits = [];
+    private readonly List<LatencyHint> _latencyHints = [];
     private readonly LockNode _node;
     private readonly uint _session;
     private ulong _era;
-    private int _room = int.MaxValue;
-    private bool _mayHold = true;
+    private int _inFlightLimit = int.MaxValue;
+    private bool _hasLease = true;
 
     public SessionTests()
     {
@@ -31,43 +31,43 @@ public sealed class SessionTests : ILockEffects
     private IReplicatedTable Table => _node;
 
     [Fact]
-    public void What_is_granted_while_a_view_breaks_up_is_told_when_the_next_one_knows_it()
+    public void Grant_ordered_during_a_view_change_is_reported_once_the_next_view_has_it()
     {
         Acquire();
         Table.Suspend();
         ApplyAll();
-        Assert.Empty(_news);
+        Assert.Empty(_events);
         BeginView();
-        Assert.Equal([LockEventKind.Granted], _news.Select(news => news.Kind));
+        Assert.Equal([LockEventKind.Granted], _events.Select(lockEvent => lockEvent.Kind));
     }
 
     [Fact]
-    public void What_a_view_knows_that_has_ended_with_the_same_input_is_not_told()
+    public void Grant_is_withheld_if_the_next_view_ends_within_the_same_input()
     {
         Acquire();
         Table.Suspend();
         ApplyAll();
-        BeginView(breaksUp: true);
-        Assert.Empty(_news);
+        BeginView(isViewInterrupted: true);
+        Assert.Empty(_events);
         BeginView();
-        Assert.Equal([LockEventKind.Granted], _news.Select(news => news.Kind));
+        Assert.Equal([LockEventKind.Granted], _events.Select(lockEvent => lockEvent.Kind));
     }
 
     [Fact]
-    public void What_is_granted_before_the_node_has_a_lease_is_told_when_it_has_one()
+    public void Grant_is_withheld_until_the_node_has_a_lease()
     {
-        _mayHold = false;
+        _hasLease = false;
         Acquire();
         ApplyAll();
-        Assert.Empty(_news);
+        Assert.Empty(_events);
         Assert.False(_node.HoldsAnyLock);   // so a lease expiry has nothing to revoke
-        _mayHold = true;
+        _hasLease = true;
         ApplyAll();
-        Assert.Equal([LockEventKind.Granted], _news.Select(news => news.Kind));
+        Assert.Equal([LockEventKind.Granted], _events.Select(lockEvent => lockEvent.Kind));
     }
 
     [Fact]
-    public void Whom_an_operator_ends_while_a_view_breaks_up_gets_no_new_time()
+    public void Session_revoked_during_a_view_change_cannot_renew_its_lease()
     {
         Acquire();
         ApplyAll();
@@ -79,7 +79,7 @@ public sealed class SessionTests : ILockEffects
     }
 
     [Fact]
-    public void What_is_given_back_while_a_view_breaks_up_the_next_one_on_this_side_has()
+    public void Release_ordered_during_a_view_change_lets_the_next_view_grant_the_lock_immediately()
     {
         Table.SetProtocolVersion(1);
         Acquire(1);
@@ -88,12 +88,12 @@ public sealed class SessionTests : ILockEffects
         Table.Suspend();
         _node.Release(_session, 1, this);
         ApplyAll();
-        BeginView(isClear: false);
-        Assert.Equal([1UL, 2UL], _news.Where(news => news.Kind == LockEventKind.Granted).Select(news => news.Request));
+        BeginView(earlierLeasesExpired: false);
+        Assert.Equal([1UL, 2UL], _events.Where(lockEvent => lockEvent.Kind == LockEventKind.Granted).Select(lockEvent => lockEvent.Request));
     }
 
     [Fact]
-    public void What_the_next_view_does_not_know_is_asked_for_again()
+    public void Request_missing_from_the_next_views_table_is_resubmitted()
     {
         Acquire();
         Table.Suspend();
@@ -101,26 +101,26 @@ public sealed class SessionTests : ILockEffects
         BeginView();
         Assert.Single(_submitted);
         ApplyAll();
-        Assert.Equal([LockEventKind.Granted], _news.Select(news => news.Kind));
+        Assert.Equal([LockEventKind.Granted], _events.Select(lockEvent => lockEvent.Kind));
     }
 
     [Fact]
-    public void Who_is_silent_for_longer_than_his_time_has_lost_his_locks()
+    public void Session_that_does_not_renew_its_lease_loses_its_locks()
     {
         Acquire();
         ApplyAll();
         _node.Extend(_session, default, new Instant(2_000_000_000), Lease);
         _node.OnTick(new Instant(2_100_000_000), this);
-        Assert.Single(_news);
+        Assert.Single(_events);
         _node.OnTick(_node.NextDeadline, this);
-        Assert.Equal((LockEventKind.Lost, 0UL), (_news[^1].Kind, _news[^1].Request));
+        Assert.Equal((LockEventKind.Lost, 0UL), (_events[^1].Kind, _events[^1].Request));
         Assert.Null(_node.Extend(_session, default, default, Lease));
         ApplyAll();
         Assert.Empty(_node.Entries);
     }
 
     [Fact]
-    public void The_end_of_the_lease_ends_who_holds_and_nobody_else()
+    public void Node_lease_expiry_ends_only_sessions_that_hold_locks()
     {
         Acquire();
         ApplyAll();
@@ -131,7 +131,7 @@ public sealed class SessionTests : ILockEffects
     }
 
     [Fact]
-    public void What_only_the_next_view_believes_to_be_held_is_given_back_again()
+    public void Release_missing_from_the_next_views_table_is_resubmitted()
     {
         Acquire();
         ApplyAll();
@@ -145,37 +145,37 @@ public sealed class SessionTests : ILockEffects
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Who_comes_from_another_node_hears_what_he_has_and_has_no_time_before(bool breaksUp)
+    public void Migrating_session_gets_no_lease_until_its_locks_are_reported(bool isViewInterrupted)
     {
         Acquire();
         ApplyAll();
         var next = _node.Open(default, new Instant(900), Lease);
         Assert.True(_node.Resume(next, _node.IdOf(_session), this));
         Assert.Equal(default(Instant), _node.Extend(next, default, new Instant(900), Lease));
-        _news.Clear();
-        if (breaksUp) Table.Suspend();
+        _events.Clear();
+        if (isViewInterrupted) Table.Suspend();
         ApplyAll();
-        if (breaksUp)
+        if (isViewInterrupted)
         {
-            Assert.Empty(_news);
+            Assert.Empty(_events);
             BeginView();
         }
 
-        Assert.Equal([(1UL, LockEventKind.Granted), (0UL, LockEventKind.Resumed)], _news.Where(news => news.Session.Number == next).Select(news => (news.Request, news.Kind)));
+        Assert.Equal([(1UL, LockEventKind.Granted), (0UL, LockEventKind.Resumed)], _events.Where(lockEvent => lockEvent.Session.Number == next).Select(lockEvent => (lockEvent.Request, lockEvent.Kind)));
         Assert.Equal(new Instant(900), _node.Extend(next, default, new Instant(900), Lease));
     }
 
     [Fact]
-    public void Who_comes_from_another_node_is_silent_when_the_time_is_over_that_it_may_have_given_him()
+    public void Migrated_session_expires_only_after_any_lease_from_its_former_node_has_expired()
     {
-        var next = ComeFromAnotherNode();
+        var next = BeginMigration();
         _node.OnTick(new Instant(5_000_000_000), this);   // this node was partitioned in the meantime
         ApplyAll();
-        Assert.DoesNotContain(_news, news => news.Session.Number == next && news.Kind == LockEventKind.Lost);
+        Assert.DoesNotContain(_events, lockEvent => lockEvent.Session.Number == next && lockEvent.Kind == LockEventKind.Lost);
         _node.OnTick(new Instant(8_000_000_000), this);
         ApplyAll();
         Assert.Single(_node.Entries);
-        _node.OnTick(OthersEnd, this);
+        _node.OnTick(RemoteLeasesExpireAt, this);
         ApplyAll();
         Assert.Empty(_node.Entries);
     }
@@ -184,22 +184,22 @@ public sealed class SessionTests : ILockEffects
     [InlineData(null)]
     [InlineData(0u)]
     [InlineData(1u)]
-    public void What_ends_with_the_lease_nobody_else_gets_before_a_program_with_a_slow_clock_has_stopped(uint? rulesOfNewView)
+    public void Locks_lost_at_lease_expiry_stay_reserved_for_the_clock_drift_margin(uint? newViewProtocolVersion)
     {
         _node.Extend(_session, default, new Instant(1_000_000_000), Lease);
         Acquire();
         ApplyAll();
-        _news.Clear();
+        _events.Clear();
 
         _node.IsLeaseExpired = true;
         _node.OnLeaseExpired(this);
 
-        Assert.Equal(LockEventKind.Lost, Assert.Single(_news).Kind);
+        Assert.Equal(LockEventKind.Lost, Assert.Single(_events).Kind);
         Assert.Null(_node.Extend(_session, new Instant(1_000_000_000), new Instant(2_000_000_000), Lease));
-        if (rulesOfNewView is { } rules)
+        if (newViewProtocolVersion is { } protocolVersion)
         {
             Table.EndView();
-            BeginView(rules: rules);
+            BeginView(protocolVersion: protocolVersion);
         }
 
         _node.OnTick(new Instant(1_199_000_000), this);
@@ -213,43 +213,43 @@ public sealed class SessionTests : ILockEffects
     [Theory]
     [InlineData(0u)]
     [InlineData(1u)]
-    public void Who_comes_from_another_node_and_hears_nothing_while_the_lease_ends_keeps_others_out_as_long_as_he_may_act(uint rules)
+    public void Migration_interrupted_by_lease_expiry_reserves_the_locks_until_the_former_lease_expires(uint protocolVersion)
     {
-        var next = ComeFromAnotherNode();
+        var next = BeginMigration();
         Table.Suspend();
         ApplyAll();
 
         _node.IsLeaseExpired = true;
         Table.EndView();
-        BeginView(rules: rules);
+        BeginView(protocolVersion: protocolVersion);
 
         Assert.Null(_node.Extend(next, default, new Instant(900), Lease));
         _node.OnTick(new Instant(8_000_000_000), this);
         ApplyAll();
         Assert.Single(_node.Entries);
-        _node.OnTick(OthersEnd, this);
+        _node.OnTick(RemoteLeasesExpireAt, this);
         ApplyAll();
         Assert.Empty(_node.Entries);
     }
 
     [Fact]
-    public void Who_is_gone_before_he_hears_what_he_has_leaves_nothing()
+    public void Session_closed_during_migration_leaves_no_locks()
     {
-        var next = ComeFromAnotherNode();
+        var next = BeginMigration();
         _node.Close(next, isLost: false, this);
         ApplyAll();
         Assert.Empty(_node.Entries);
     }
 
     [Fact]
-    public void Who_gives_back_more_than_may_be_under_way_has_nothing_left()
+    public void Releases_beyond_the_in_flight_limit_are_queued_and_all_applied()
     {
         const int count = 100;
         for (var request = 1UL; request <= count; request++) Acquire(request, $"item {request}");
         ApplyAll();
         Assert.Equal(count, _node.Entries.Count());
 
-        _room = 10;
+        _inFlightLimit = 10;
         for (var request = 1UL; request <= count; request++) _node.Release(_session, request, this);
         Assert.Equal(LockSubmitResult.TooManyInFlight, _node.Acquire(_session, [new LockOperation.Acquire(_session, count + 1, "orders", LockMode.Exclusive, Waits: true)], this));   // only new requests are refused, never releases
         while (_submitted.Count > 0) ApplyAll();
@@ -257,26 +257,26 @@ public sealed class SessionTests : ILockEffects
     }
 
     [Fact]
-    public void What_could_not_be_said_before_a_new_view_is_not_said_there_as_if_it_were_news()
+    public void Release_queued_before_a_view_change_is_submitted_as_a_replay()
     {
         Acquire();
         ApplyAll();
-        _room = 0;
+        _inFlightLimit = 0;
         _node.Release(_session, 1, this);
-        _room = int.MaxValue;
+        _inFlightLimit = int.MaxValue;
         BeginView();
         Assert.Equal([new LockOperation.Release(_session, 1, IsReplay: true)], _submitted.Select(static operation => LockOperation.Read(operation)));
     }
 
     [Fact]
-    public void What_was_given_back_in_another_view_is_sent_as_something_that_others_may_have_had_since()
+    public void Release_from_an_earlier_view_is_rewritten_as_a_replay()
     {
         var rewritten = Table.Rewrite(new LockOperation.Release(_session, 1).ToBytes(), encodedVersion: 0);
         Assert.Equal(new LockOperation.Release(_session, 1, IsReplay: true), LockOperation.Read(rewritten));
     }
 
     [Fact]
-    public void Each_question_for_another_mode_has_an_answer()
+    public void Every_conversion_request_gets_a_result()
     {
         Table.SetProtocolVersion(1);
         LockSubmitResult Convert(LockMode mode, ulong request = 1) => _node.Convert(_session, new LockOperation.Convert(_session, request, mode, Waits: true), this);
@@ -288,39 +288,39 @@ public sealed class SessionTests : ILockEffects
         Assert.Equal(LockSubmitResult.Accepted, Convert(LockMode.Exclusive));
         ApplyAll();
         Assert.Equal(LockSubmitResult.Converting, Convert(LockMode.ProtectedWrite));
-        _news.Clear();
+        _events.Clear();
 
         Assert.Equal(LockSubmitResult.Accepted, Convert(LockMode.ProtectedRead));   // converting to the held mode cancels the pending conversion
 
         ApplyAll();
-        Assert.Equal((LockEventKind.Granted, LockMode.ProtectedRead), (Assert.Single(_news).Kind, _news[0].Mode));
-        Assert.All(_node.Entries, static line => Assert.Null(line.Wanted));
+        Assert.Equal((LockEventKind.Granted, LockMode.ProtectedRead), (Assert.Single(_events).Kind, _events[0].Mode));
+        Assert.All(_node.Entries, static entry => Assert.Null(entry.Wanted));
     }
 
     [Fact]
-    public void A_number_names_one_lock_and_who_comes_from_another_node_may_ask_again_for_what_he_waits_for()
+    public void Request_numbers_are_unique_but_a_migrated_session_may_repeat_a_waiting_request_once()
     {
         Acquire();
         ApplyAll();
-        LockSubmitResult Ask(uint session, ulong request) => _node.Acquire(session, [new LockOperation.Acquire(session, request, "mail", LockMode.Exclusive, Waits: true)], this);
-        Assert.Equal(LockSubmitResult.NumberInUse, Ask(_session, 1));
+        LockSubmitResult RequestLock(uint session, ulong request) => _node.Acquire(session, [new LockOperation.Acquire(session, request, "mail", LockMode.Exclusive, Waits: true)], this);
+        Assert.Equal(LockSubmitResult.NumberInUse, RequestLock(_session, 1));
 
         var former = _node.Open(default, default, Lease);
-        Ask(_session, 2);
-        Ask(former, 1);
+        RequestLock(_session, 2);
+        RequestLock(former, 1);
         ApplyAll();
         var next = _node.Open(default, default, Lease);
         _node.Resume(next, _node.IdOf(former), this);
         ApplyAll();
         _submitted.Clear();   // drops the operation that closes the former session
-        Assert.Equal((LockSubmitResult.Accepted, LockSubmitResult.NumberInUse), (Ask(next, 1), Ask(next, 1)));
+        Assert.Equal((LockSubmitResult.Accepted, LockSubmitResult.NumberInUse), (RequestLock(next, 1), RequestLock(next, 1)));
         Assert.Empty(_submitted);
     }
 
     [Theory]
     [InlineData(false, LatencyHint.NoMemberWaits, LatencyHint.SenderWaits)]
     [InlineData(true, LatencyHint.AnyMemberWaits, LatencyHint.AnyMemberWaits)]
-    public void The_ring_may_take_its_time_only_with_a_lock_that_no_other_node_wants(bool isWanted, LatencyHint forRelease, LatencyHint forNext)
+    public void Latency_hint_is_relaxed_only_for_a_lock_that_no_other_node_waits_for(bool isWanted, LatencyHint forRelease, LatencyHint forNext)
     {
         var (other, writer) = (new NodeId(2), new StateWriter());
         Table.WriteLocal(writer);
@@ -332,21 +332,21 @@ public sealed class SessionTests : ILockEffects
         _node.Release(_session, 1, this);
         Acquire(request: 2);
 
-        Assert.Equal([LatencyHint.SenderWaits, forRelease, forNext], _whoWaits);
+        Assert.Equal([LatencyHint.SenderWaits, forRelease, forNext], _latencyHints);
     }
 
-    ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation, LatencyHint whoWaits)
+    ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation, LatencyHint latencyHint)
     {
-        if (_submitted.Count >= _room) return 0;
+        if (_submitted.Count >= _inFlightLimit) return 0;
         _submitted.Add(operation.ToArray());
-        _whoWaits.Add(whoWaits);
+        _latencyHints.Add(latencyHint);
         return 1;
     }
 
-    void ILockEffects.OnLockEvent(in LockEvent lockEvent) => _news.Add(lockEvent);
+    void ILockEffects.OnLockEvent(in LockEvent lockEvent) => _events.Add(lockEvent);
 
     /// <summary>Acquires a lock and starts to migrate its session to a new one. Returns the new session's number.</summary>
-    private uint ComeFromAnotherNode()
+    private uint BeginMigration()
     {
         Acquire();
         ApplyAll();
@@ -361,15 +361,15 @@ public sealed class SessionTests : ILockEffects
     {
         foreach (var operation in _submitted) Table.Apply(new LogPosition(_era, 1), Self, operation);
         _submitted.Clear();   // frees the in-flight capacity
-        _node.ProcessPendingWork(1, OthersEnd, _mayHold, this);
+        _node.ProcessPendingWork(1, RemoteLeasesExpireAt, _hasLease, this);
     }
 
-    private void BeginView(bool breaksUp = false, bool isClear = true, uint rules = 0)
+    private void BeginView(bool isViewInterrupted = false, bool earlierLeasesExpired = true, uint protocolVersion = 0)
     {
-        var writer = new StateWriter { ProtocolVersion = rules };
+        var writer = new StateWriter { ProtocolVersion = protocolVersion };
         Table.WriteLocal(writer);
-        Table.BeginView(new LogPosition(++_era, 0), [new ReplicaMember(Self, 1, writer.ToArray(), rules)], isClear);
-        if (breaksUp) Table.Suspend();
-        _node.ProcessPendingWork(1, OthersEnd, _mayHold, this);
+        Table.BeginView(new LogPosition(++_era, 0), [new ReplicaMember(Self, 1, writer.ToArray(), protocolVersion)], earlierLeasesExpired);
+        if (isViewInterrupted) Table.Suspend();
+        _node.ProcessPendingWork(1, RemoteLeasesExpireAt, _hasLease, this);
     }
 }

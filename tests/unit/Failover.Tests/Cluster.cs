@@ -13,120 +13,120 @@ internal sealed class Cluster
 
     /// <param name="nodes">The number of nodes.</param>
     /// <param name="resources">The resources in every node's configuration file, in the syntax of <see cref="SpecLine"/>.</param>
-    /// <param name="alone">How many nodes, counted from node 1, can be quorate alone.</param>
-    /// <param name="rules">The active cluster protocol version.</param>
-    public Cluster(int nodes, string resources = "", int alone = 0, uint rules = ProtocolVersions.Newest)
+    /// <param name="quorateAloneCount">How many nodes, counted from node 1, can be quorate alone.</param>
+    /// <param name="protocolVersion">The active cluster protocol version.</param>
+    public Cluster(int nodes, string resources = "", int quorateAloneCount = 0, uint protocolVersion = ProtocolVersions.Newest)
     {
-        Rules = state => state with { ProtocolVersion = rules };
-        _alone = [.. Enumerable.Range(1, alone).Select(id => new NodeId((ushort)id))];
-        for (var id = 1; id <= nodes; id++) Machines.Add(new Machine(this, id, SpecLine.Parse(resources)));
+        QuorumStateOverride = state => state with { ProtocolVersion = protocolVersion };
+        _quorateAloneNodes = [.. Enumerable.Range(1, quorateAloneCount).Select(id => new NodeId((ushort)id))];
+        for (var id = 1; id <= nodes; id++) Nodes.Add(new TestNode(this, id, SpecLine.Parse(resources)));
     }
 
-    private readonly NodeId[] _alone;
+    private readonly NodeId[] _quorateAloneNodes;
 
     private static readonly LeaseTimes Times = new(TimeSpan.FromMilliseconds(2200), TimeSpan.FromMilliseconds(600));
 
     /// <summary>The duration of a node's resource lease.</summary>
     public static TimeSpan Lease { get; } = ReplicationOptions.LeaseDurationFor(Times.LinkDown);
 
-    public List<Machine> Machines { get; } = [];
+    public List<TestNode> Nodes { get; } = [];
 
     public Instant Now { get; private set; }
 
     /// <summary>The sequence number of the newest ring.</summary>
-    public uint Rings { get; set; }
+    public uint RingSequence { get; set; }
 
     /// <summary>The number of messages that have been sent through the ring.</summary>
-    public int Messages { get; set; }
+    public int MessageCount { get; set; }
 
     /// <summary>Every message sent to the ring and every record written to a disk, in hexadecimal.</summary>
-    public List<string> Said { get; } = [];
+    public List<string> RecordedBytes { get; } = [];
 
     /// <summary>The actions of all keepers, in order.</summary>
     public List<string> Log { get; } = [];
 
     /// <summary>The fence devices of the nodes.</summary>
-    public Devices Devices => field ??= new Devices(this);
+    public FakeFenceDevices Devices => field ??= new FakeFenceDevices(this);
 
-    private IEnumerable<Machine> Awake => Machines.Where(machine => machine.Companions.Length > 0);
+    private IEnumerable<TestNode> PoweredOnNodes => Nodes.Where(node => node.Partition.Length > 0);
 
-    public Machine this[int id] => Machines[id - 1];
+    public TestNode this[int id] => Nodes[id - 1];
 
     /// <summary>Creates a cluster in which all nodes are in one view and at rest.</summary>
-    public static Cluster Formed(int nodes, string resources = "", uint rules = ProtocolVersions.Newest)
+    public static Cluster CreateFormed(int nodes, string resources = "", uint protocolVersion = ProtocolVersions.Newest)
     {
-        var cluster = new Cluster(nodes, resources, rules: rules);
-        cluster.Views([.. Enumerable.Range(1, nodes)]);
+        var cluster = new Cluster(nodes, resources, protocolVersion: protocolVersion);
+        cluster.FormViews([.. Enumerable.Range(1, nodes)]);
         cluster.Run(2);
         cluster.Log.Clear();
         return cluster;
     }
 
-    /// <summary>Modifies each quorum state, for example to set the protocol version. A change reaches the nodes with <see cref="JudgeAll"/> or the next view.</summary>
-    public Func<QuorumState, QuorumState> Rules { get; set; }
+    /// <summary>Modifies each quorum state, for example to set the protocol version. A change reaches the nodes with <see cref="DeliverQuorumState"/> or the next view.</summary>
+    public Func<QuorumState, QuorumState> QuorumStateOverride { get; set; }
 
     /// <summary>The resource states as text. Asserts that all members of the primary view report the same.</summary>
     public string Resources
     {
         get
         {
-            var texts = Awake.Where(machine => machine.Failover.State.IsPrimary).Select(machine => string.Join("; ", machine.Failover.State.Resources.Select(Text))).Distinct();
+            var texts = PoweredOnNodes.Where(node => node.Failover.State.IsPrimary).Select(node => string.Join("; ", node.Failover.State.Resources.Select(FormatStatus))).Distinct();
             return Assert.Single(texts);
         }
     }
 
     /// <summary>Forms a new ring for each partition and processes all resulting work. A node that is in no partition is powered off.</summary>
-    public void Views(params int[][] sides)
+    public void FormViews(params int[][] partitions)
     {
-        Part(sides);
-        Install();
+        InstallTransitionalViews(partitions);
+        InstallRegularViews();
         Settle();
     }
 
     /// <summary>Ends the current rings and installs transitional views, in which each node receives messages only from its own partition.</summary>
-    public void Part(params int[][] sides)
+    public void InstallTransitionalViews(params int[][] partitions)
     {
-        foreach (var machine in Machines) machine.Companions = [];
-        foreach (var side in sides)
+        foreach (var node in Nodes) node.Partition = [];
+        foreach (var partition in partitions)
         {
-            foreach (var id in side) this[id].Companions = [.. side.Select(other => this[other])];
+            foreach (var id in partition) this[id].Partition = [.. partition.Select(other => this[other])];
         }
 
-        foreach (var machine in Machines)
+        foreach (var node in Nodes)
         {
-            if (machine.View is not { } old || machine.Companions.Length == 0) continue;
-            var next = new ViewId(new RingId(machine.Companions[0].Id, Rings + 1, 1), old.Id.Ring);
-            machine.Install(new View(next, Members(machine), old.Id, [], []), Verdict(machine, null));
+            if (node.View is not { } old || node.Partition.Length == 0) continue;
+            var next = new ViewId(new RingId(node.Partition[0].Id, RingSequence + 1, 1), old.Id.Ring);
+            node.InstallView(new View(next, Members(node), old.Id, [], []), CreateQuorumState(node, null));
         }
     }
 
     /// <summary>Installs the regular view of each partition.</summary>
-    public void Install()
+    public void InstallRegularViews()
     {
-        Rings++;
-        foreach (var machine in Awake)
+        RingSequence++;
+        foreach (var node in PoweredOnNodes)
         {
-            var view = new View(ViewId.Regular(new RingId(machine.Companions[0].Id, Rings, 1)), Members(machine), machine.View?.Id, [], []);
-            machine.Install(view, Verdict(machine, view));
+            var view = new View(ViewId.Regular(new RingId(node.Partition[0].Id, RingSequence, 1)), Members(node), node.View?.Id, [], []);
+            node.InstallView(view, CreateQuorumState(node, view));
         }
     }
 
     /// <summary>Changes the quorum state of a node's partition within its current view.</summary>
-    public void Judge(int id, bool isQuorate, uint grant = 0, uint leastEra = 0)
+    public void SetQuorumState(int id, bool isQuorate, uint grant = 0, uint minimumEra = 0)
     {
-        foreach (var machine in this[id].Companions) machine.Judge(Verdict(machine, machine.View) with { IsQuorate = isQuorate, WitnessGranted = grant > 0, GrantNumber = grant, MinimumEra = leastEra });
+        foreach (var node in this[id].Partition) node.SetQuorumState(CreateQuorumState(node, node.View) with { IsQuorate = isQuorate, WitnessGranted = grant > 0, GrantNumber = grant, MinimumEra = minimumEra });
         Settle();
     }
 
     /// <summary>Delivers a fresh quorum state to all members at the same position between two messages.</summary>
-    public void JudgeAll()
+    public void DeliverQuorumState()
     {
-        foreach (var machine in Awake.Where(static machine => machine.View is not null)) machine.Judge(Verdict(machine, machine.View));
+        foreach (var node in PoweredOnNodes.Where(static node => node.View is not null)) node.SetQuorumState(CreateQuorumState(node, node.View));
     }
 
     public void Operate(Operation operation)
     {
-        Awake.First().Operate(operation);
+        PoweredOnNodes.First().Operate(operation);
         Settle();
     }
 
@@ -143,18 +143,18 @@ internal sealed class Cluster
         {
             var before = Now;
             Now += Rotation;
-            foreach (var machine in Awake) machine.Token(before);
+            foreach (var node in PoweredOnNodes) node.OnTokenReturned(before);
             Tick();
         }
     }
 
     /// <summary>Rotates the token once. Messages that the nodes submit in response stay queued.</summary>
-    public void Rotate()
+    public void RotateToken()
     {
         var before = Now;
         Now += Rotation;
-        foreach (var machine in Awake) machine.Token(before);
-        foreach (var machine in Awake) machine.Tick();
+        foreach (var node in PoweredOnNodes) node.OnTokenReturned(before);
+        foreach (var node in PoweredOnNodes) node.Tick();
     }
 
     /// <summary>Advances time while the token is lost.</summary>
@@ -173,28 +173,28 @@ internal sealed class Cluster
         for (var isBusy = true; isBusy;)
         {
             isBusy = false;
-            foreach (var machine in Awake) isBusy |= machine.Step();
+            foreach (var node in PoweredOnNodes) isBusy |= node.Step();
         }
     }
 
     private void Tick()
     {
-        foreach (var machine in Awake) machine.Tick();
+        foreach (var node in PoweredOnNodes) node.Tick();
         Settle();
     }
 
-    private static ViewMember[] Members(Machine machine) => [.. machine.Companions.Select(other => new ViewMember(other.Id, other.Boot))];
+    private static ViewMember[] Members(TestNode node) => [.. node.Partition.Select(other => new ViewMember(other.Id, other.Incarnation))];
 
-    public QuorumState Verdict(Machine machine, View? view) => Rules(
+    public QuorumState CreateQuorumState(TestNode node, View? view) => QuorumStateOverride(
         new(
-            view, machine.Companions.Length * 2 > Machines.Count || _alone.Length > 0, (ulong)machine.Companions.Length, _alone.Length > 0 ? 1 : ((ulong)Machines.Count / 2) + 1, (ulong)Machines.Count, "",
-            [.. Machines.Select(other => new QuorumMember(other.Id, 1, machine.Companions.Contains(other)))], 0, false, false, _alone.Length > 0 ? ["two-node"] : [])
+            view, node.Partition.Length * 2 > Nodes.Count || _quorateAloneNodes.Length > 0, (ulong)node.Partition.Length, _quorateAloneNodes.Length > 0 ? 1 : ((ulong)Nodes.Count / 2) + 1, (ulong)Nodes.Count, "",
+            [.. Nodes.Select(other => new QuorumMember(other.Id, 1, node.Partition.Contains(other)))], 0, false, false, _quorateAloneNodes.Length > 0 ? ["two-node"] : [])
         {
             LongestLeases = Times,
-            QuorateAlone = _alone,
+            QuorateAlone = _quorateAloneNodes,
         });
 
-    private static string Text(ResourceStatus resource)
+    private static string FormatStatus(ResourceStatus resource)
     {
         var state = resource.State.ToString().ToLowerInvariant();
         return resource.Owner is { } owner ? $"{resource.Spec.Name}@{owner} {state}" : $"{resource.Spec.Name} {state}: {resource.Reason}";

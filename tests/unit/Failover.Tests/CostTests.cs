@@ -22,25 +22,25 @@ public sealed class CostTests
 
     [Theory]
     [MemberData(nameof(Shapes))]
-    public void An_operation_on_all_that_a_cluster_may_have_takes_a_bounded_number_of_steps(string shape, Func<int, string> words)
+    public void Operation_on_a_maximum_size_cluster_takes_a_bounded_number_of_steps(string shape, Func<int, string> options)
     {
-        var table = Running(Resources, words);
+        var table = CreateRunningTable(Resources, options);
 
-        Assert.True(Steps(table) <= ResourceTable.StepsMax, $"{shape}: {Steps(table)} steps");
+        Assert.True(CountSteps(table) <= ResourceTable.StepsMax, $"{shape}: {CountSteps(table)} steps");
     }
 
     [Fact]
-    public void Each_name_in_a_relation_adds_a_few_steps()
+    public void Each_name_in_an_apart_or_after_constraint_adds_at_most_six_steps()
     {
         const int names = Resources * (Resources - 1) / 2;
         foreach (var relation in new[] { "apart", "after" })
         {
-            var table = Running(Resources, i => i == 0 ? "" : $"{relation}={string.Join(',', Enumerable.Range(0, i).Select(static other => $"r{other}"))}");
-            Assert.InRange(Steps(table), 0, ResourceTable.StepsMax + (6 * names));
+            var table = CreateRunningTable(Resources, i => i == 0 ? "" : $"{relation}={string.Join(',', Enumerable.Range(0, i).Select(static other => $"r{other}"))}");
+            Assert.InRange(CountSteps(table), 0, ResourceTable.StepsMax + (6 * names));
         }
     }
 
-    private static long Steps(ResourceTable table)
+    private static long CountSteps(ResourceTable table)
     {
         var before = table.Steps;
         table.Apply(new NodeId(1), new Operation.Standby(new NodeId(99), true));
@@ -48,9 +48,9 @@ public sealed class CostTests
     }
 
     /// <summary>Creates a table in which every resource that can run is running.</summary>
-    private static ResourceTable Running(int count, Func<int, string> words)
+    private static ResourceTable CreateRunningTable(int count, Func<int, string> options)
     {
-        var specs = SpecLine.Parse(string.Join(';', Enumerable.Range(0, count).Select(i => $"r{i} {words(i)}".TrimEnd())));
+        var specs = SpecLine.Parse(string.Join(';', Enumerable.Range(0, count).Select(i => $"r{i} {options(i)}".TrimEnd())));
         SortedDictionary<NodeId, MemberFacts> members = [];
         for (ushort id = 1; id <= Members; id++) members[new NodeId(id)] = new MemberFacts(id, KeeperState.There, false, SpecText.Digest(specs));
         var table = new ResourceTable();

@@ -8,35 +8,35 @@ public sealed class FencingForecastTests
     private static readonly NodeId First = new(1);
 
     [Fact]
-    public void Devices_that_nobody_has_queried_are_no_promise()
+    public void Forecast_does_not_rely_on_fence_devices_that_were_never_queried()
     {
-        var cluster = PowerTests.WithDevices(3, PowerTests.Exclusive);
-        Assert.Equal([new LostService("db", NeedsOperator: false) { NeedsUntestedFencing = true }], LostWithFirst(cluster));
+        var cluster = FencingTests.CreateWithFenceDevices(3, FencingTests.ExclusiveDb);
+        Assert.Equal([new LostService("db", NeedsOperator: false) { NeedsUntestedFencing = true }], ServicesLostWithNode1(cluster));
 
         cluster.Run(30);
-        Assert.Empty(LostWithFirst(cluster));
+        Assert.Empty(ServicesLostWithNode1(cluster));
     }
 
     [Fact]
-    public void A_failed_query_outweighs_a_member_that_has_not_queried_yet()
+    public void Failed_device_query_outweighs_a_member_that_has_not_queried_yet()
     {
-        var cluster = PowerTests.WithDevices(3, PowerTests.Exclusive);
-        cluster.Devices.Dead.Add(1);
+        var cluster = FencingTests.CreateWithFenceDevices(3, FencingTests.ExclusiveDb);
+        cluster.Devices.Unreachable.Add(1);
 
         cluster.Run(20);
 
-        var means = cluster[2].Failover.State.Machines.Single(static machine => machine.Node == First).Means;
-        Assert.Equal([false, true], means.Select(static member => member.Value.WasAsked).Order());
-        Assert.Equal([new LostService("db", NeedsOperator: true)], LostWithFirst(cluster));
+        var capabilities = cluster[2].Failover.State.Machines.Single(static machine => machine.Node == First).Means;
+        Assert.Equal([false, true], capabilities.Select(static member => member.Value.WasAsked).Order());
+        Assert.Equal([new LostService("db", NeedsOperator: true)], ServicesLostWithNode1(cluster));
     }
 
     [Fact]
-    public void Resources_that_follow_an_exclusive_one_wait_for_the_fencing_too()
+    public void Resources_that_depend_on_an_exclusive_one_also_wait_for_fencing()
     {
-        var cluster = PowerTests.WithDevices(3, "db exclusive prefer=1; app with=db; log after=app prefer=1; web prefer=1");
+        var cluster = FencingTests.CreateWithFenceDevices(3, "db exclusive prefer=1; app with=db; log after=app prefer=1; web prefer=1");
         cluster.Run(30);
 
-        var fencing = Assert.Single(FencedWithout(cluster, lost: 1));
+        var fencing = Assert.Single(ForecastFencing(cluster, lost: 1));
 
         Assert.Equal((First, new NodeId(2), 0, false), (fencing.Node, fencing.Executor, fencing.Turn, fencing.IsUntested));
         Assert.Equal(["db", "app", "log"], fencing.Resources);
@@ -45,21 +45,21 @@ public sealed class FencingForecastTests
     [Theory]
     [InlineData(1, 1)]
     [InlineData(2, 2)]
-    public void The_survivor_of_a_pair_waits_for_its_turn(int owner, int turn)
+    public void Forecast_reports_the_fencing_turn_of_the_survivor_in_a_two_node_cluster(int owner, int turn)
     {
-        var cluster = PowerTests.WithDevices(2, $"db exclusive prefer={owner}", alone: 2);
+        var cluster = FencingTests.CreateWithFenceDevices(2, $"db exclusive prefer={owner}", quorateAloneCount: 2);
         cluster.Run(30);
 
-        Assert.Equal(turn, Assert.Single(FencedWithout(cluster, owner)).Turn);
+        Assert.Equal(turn, Assert.Single(ForecastFencing(cluster, owner)).Turn);
     }
 
-    private static IReadOnlyList<LostService> LostWithFirst(Cluster cluster) =>
-        cluster[2].Failover.Forecast!.Without([First], cluster.Verdict(cluster[2], cluster[2].View));
+    private static IReadOnlyList<LostService> ServicesLostWithNode1(Cluster cluster) =>
+        cluster[2].Failover.Forecast!.Without([First], cluster.CreateQuorumState(cluster[2], cluster[2].View));
 
-    private static IReadOnlyList<FencingForecast> FencedWithout(Cluster cluster, int lost)
+    private static IReadOnlyList<FencingForecast> ForecastFencing(Cluster cluster, int lost)
     {
-        var others = cluster.Machines.FindAll(machine => machine != cluster[lost]);
-        var verdict = cluster.Verdict(others[0], others[0].View);
-        return others[0].Failover.Forecast!.After([.. others.Select(static machine => machine.Id)], verdict, []).Next.Fenced;
+        var others = cluster.Nodes.FindAll(machine => machine != cluster[lost]);
+        var quorumState = cluster.CreateQuorumState(others[0], others[0].View);
+        return others[0].Failover.Forecast!.After([.. others.Select(static machine => machine.Id)], quorumState, []).Next.Fenced;
     }
 }

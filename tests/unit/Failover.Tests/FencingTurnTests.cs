@@ -13,10 +13,10 @@ public sealed class FencingTurnTests
     [InlineData(15, 11, 0)]
     [InlineData(10, 9, 1)]
     [InlineData(10, 9.5, 0)]
-    public void An_attempt_starts_only_while_enough_of_the_turn_is_left(int length, double into, int left)
+    public void Fencing_attempt_starts_only_while_enough_of_the_turn_is_left(int length, double elapsed, int remaining)
     {
         var turn = ShotTurn.OfPair(default, 0, TimeSpan.FromSeconds(length + 2), TimeSpan.FromSeconds(length));
 
-        Assert.Equal(TimeSpan.FromSeconds(left), turn.LeftAt(default(Instant) + TimeSpan.FromSeconds(into)));
+        Assert.Equal(TimeSpan.FromSeconds(remaining), turn.LeftAt(default(Instant) + TimeSpan.FromSeconds(elapsed)));
     }
 }

@@ -12,19 +12,19 @@ public sealed class ForecastTests
     [InlineData("db prefer=3 only=3; web prefer=3 with=db; mail")]
     [InlineData("ip prefer=3; web with=ip; log after=web; far apart=ip")]
     [InlineData("a prefer=3 only=3,1; b prefer=1 apart=a only=1,2; c prefer=3 with=b")]
-    public void A_loss_takes_away_what_was_said_before(string resources)
+    public void Node_loss_stops_exactly_the_services_that_the_forecast_predicted(string resources)
     {
         for (var lost = 1; lost <= 3; lost++)
         {
-            var cluster = Cluster.Formed(3, resources);
-            var served = Served(cluster);
+            var cluster = Cluster.CreateFormed(3, resources);
+            var served = RunningResources(cluster);
             int[] others = [.. new[] { 1, 2, 3 }.Except([lost])];
-            var forecast = cluster[others[0]].Failover.Forecast!.Without([new NodeId((ushort)lost)], cluster.Verdict(cluster[1], cluster[1].View));   // not null: there are resources
+            var forecast = cluster[others[0]].Failover.Forecast!.Without([new NodeId((ushort)lost)], cluster.CreateQuorumState(cluster[1], cluster[1].View));   // not null: there are resources
 
-            cluster.Views(others);
+            cluster.FormViews(others);
             cluster.Run(30);
 
-            Assert.Equal(served.Except(Served(cluster)), forecast.Select(static service => service.Name));
+            Assert.Equal(served.Except(RunningResources(cluster)), forecast.Select(static service => service.Name));
             Assert.Equal(cluster[others[0]].Failover.State.Resources.Where(static resource => resource.LostWith is not null).Select(static resource => resource.Spec.Name), forecast.Where(static service => service.NeedsOperator).Select(static service => service.Name));
         }
     }
@@ -43,66 +43,66 @@ public sealed class ForecastTests
 
     /// <summary>Compares the forecast with the outcome of each step in a random series of node losses, rejoins, operator commands and configuration changes.</summary>
     [Fact]
-    public void What_is_foretold_is_what_then_happens()
+    public void Forecast_matches_the_outcome_of_random_changes()
     {
         for (var seed = 1; seed <= 50; seed++)
         {
-            var cluster = Cluster.Formed(4, Resources);
+            var cluster = Cluster.CreateFormed(4, Resources);
             var random = new Random(seed);
             for (var step = 0; step < 10; step++)
             {
                 int[] members = [.. Enumerable.Range(1, 4).Where(id => random.Next(5) > 0)];
                 if (members.Length < 3) members = [1, 2, 3, 4];
                 var (name, node) = (Names[random.Next(Names.Length)], new NodeId((ushort)random.Next(1, 5)));
-                Operation[] words = random.Next(3) switch
+                Operation[] commands = random.Next(3) switch
                 {
                     0 => [],
                     1 => [new Operation.Standby(node, random.Next(2) == 0)],
                     _ => [new Operation.Act(name, (ResourceAction)random.Next(1, 7), node)],
                 };
                 var file = random.Next(4) == 0 ? Files[random.Next(Files.Length)] : null;
-                var forecast = cluster.Machines.First(static machine => machine.Companions.Length > 0).Failover.Forecast!;   // not null: there are resources
+                var forecast = cluster.Nodes.First(static machine => machine.Partition.Length > 0).Failover.Forecast!;   // not null: there are resources
                 var before = cluster.Resources;
-                var foretold = forecast.After([.. members.Select(static id => new NodeId((ushort)id))], VerdictOf(cluster, members), words, file is null ? null : SpecLine.Parse(file)).State.Resources;
+                var predicted = forecast.After([.. members.Select(static id => new NodeId((ushort)id))], QuorumStateFor(cluster, members), commands, file is null ? null : SpecLine.Parse(file)).State.Resources;
 
-                foreach (var id in members.Where(id => cluster[id].Companions.Length == 0)) cluster[id].Start();
-                cluster.Views(members);
+                foreach (var id in members.Where(id => cluster[id].Partition.Length == 0)) cluster[id].Start();
+                cluster.FormViews(members);
                 cluster.Run(10);
                 if (file is not null)
                 {
-                    foreach (var machine in cluster.Machines) machine.Resources = SpecLine.Parse(file);
-                    foreach (var id in members) cluster[id].ReadSection(file);
+                    foreach (var machine in cluster.Nodes) machine.Resources = SpecLine.Parse(file);
+                    foreach (var id in members) cluster[id].ReloadResources(file);
                     cluster.Run(10);
                 }
 
-                foreach (var word in words) cluster.Operate(word);
+                foreach (var command in commands) cluster.Operate(command);
                 cluster.Run(10);
 
-                var found = cluster[members[0]].Failover.State.Resources;
-                Assert.True(foretold.Select(Text).SequenceEqual(found.Select(Text)), $"seed {seed}, step {step}: {before}; then {string.Join(' ', members)}, {file} and {string.Join(' ', words.AsEnumerable())}: predicted {string.Join("; ", foretold.Select(static each => $"{Text(each)} ({each.Reason})"))}, found {string.Join("; ", found.Select(Text))}");
+                var actual = cluster[members[0]].Failover.State.Resources;
+                Assert.True(predicted.Select(FormatStatus).SequenceEqual(actual.Select(FormatStatus)), $"seed {seed}, step {step}: {before}; then {string.Join(' ', members)}, {file} and {string.Join(' ', commands.AsEnumerable())}: predicted {string.Join("; ", predicted.Select(static each => $"{FormatStatus(each)} ({each.Reason})"))}, found {string.Join("; ", actual.Select(FormatStatus))}");
             }
         }
     }
 
-    private static string Text(ResourceStatus resource) => $"{resource.Spec.Name}@{resource.Owner} {resource.State}";
+    private static string FormatStatus(ResourceStatus resource) => $"{resource.Spec.Name}@{resource.Owner} {resource.State}";
 
-    private static QuorumState VerdictOf(Cluster cluster, int[] members)
+    private static QuorumState QuorumStateFor(Cluster cluster, int[] members)
     {
-        var now = cluster.Verdict(cluster[1], cluster[1].View);
+        var now = cluster.CreateQuorumState(cluster[1], cluster[1].View);
         return now with { IsQuorate = true, Votes = (ulong)members.Length, Members = [.. now.Members.Select(member => member with { IsPresent = members.Contains(member.Node.Value) })] };
     }
 
     [Fact]
-    public void To_ask_changes_nothing()
+    public void Forecast_does_not_change_the_resource_table()
     {
-        var cluster = Cluster.Formed(3, "db prefer=3 exclusive; web prefer=3");
+        var cluster = Cluster.CreateFormed(3, "db prefer=3 exclusive; web prefer=3");
         var before = cluster.Resources;
 
-        _ = cluster[1].Failover.Forecast!.Without([new NodeId(3)], cluster.Verdict(cluster[1], cluster[1].View));   // not null: there are resources
+        _ = cluster[1].Failover.Forecast!.Without([new NodeId(3)], cluster.CreateQuorumState(cluster[1], cluster[1].View));   // not null: there are resources
 
         Assert.Equal(before, cluster.Resources);
     }
 
-    private static string[] Served(Cluster cluster) =>
-        [.. cluster.Machines.First(static machine => machine.Companions.Length > 0).Failover.State.Resources.Where(static resource => resource.State == ResourceState.Running).Select(static resource => resource.Spec.Name)];
+    private static string[] RunningResources(Cluster cluster) =>
+        [.. cluster.Nodes.First(static machine => machine.Partition.Length > 0).Failover.State.Resources.Where(static resource => resource.State == ResourceState.Running).Select(static resource => resource.Spec.Name)];
 }

@@ -8,7 +8,7 @@ namespace Membership.Failover.Tests;
 internal sealed class NoteTable : ISmallTable
 {
     private string[] _notes = [];
-    private uint _rules;
+    private uint _protocolVersion;
 
     /// <summary>All notes, joined by spaces.</summary>
     public string Text => string.Join(' ', _notes);
@@ -17,10 +17,10 @@ internal sealed class NoteTable : ISmallTable
 
     public IReadOnlyCollection<NodeId> ConfirmedDown => [];
 
-    public void SetProtocolVersion(uint protocolVersion) => _rules = protocolVersion;
+    public void SetProtocolVersion(uint protocolVersion) => _protocolVersion = protocolVersion;
 
     /// <summary>Appends an asterisk to an operation that was encoded for another protocol version, so that tests can see the rewrite.</summary>
-    public byte[] Rewrite(ReadOnlySpan<byte> operation, uint encodedVersion) => encodedVersion == _rules ? operation.ToArray() : [.. operation, (byte)'*'];
+    public byte[] Rewrite(ReadOnlySpan<byte> operation, uint encodedVersion) => encodedVersion == _protocolVersion ? operation.ToArray() : [.. operation, (byte)'*'];
 
     public void Apply(LogPosition position, NodeId sender, ReadOnlySpan<byte> operation) => _notes = [.. _notes, System.Text.Encoding.UTF8.GetString(operation)];
 

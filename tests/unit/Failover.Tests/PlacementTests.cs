@@ -4,12 +4,12 @@ namespace Membership.Failover.Tests;
 public sealed class PlacementTests
 {
     [Fact]
-    public void A_resource_runs_on_the_first_node_it_prefers_that_is_there()
+    public void Resource_runs_on_its_first_available_preferred_node()
     {
-        var cluster = Cluster.Formed(3, "web prefer=3,2");
+        var cluster = Cluster.CreateFormed(3, "web prefer=3,2");
         Assert.Equal("web@3 running", cluster.Resources);
 
-        cluster.Views([1, 2]);
+        cluster.FormViews([1, 2]);
         cluster.Run(2);
 
         Assert.Equal("web@2 running", cluster.Resources);
@@ -18,13 +18,13 @@ public sealed class PlacementTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Whoever_has_to_be_apart_from_a_lost_service_is_left_where_it_is(bool isHeld)
+    public void Failover_does_not_displace_an_anti_colocated_resource(bool isHeld)
     {
-        var cluster = Cluster.Formed(3, "a; b apart=a");
+        var cluster = Cluster.CreateFormed(3, "a; b apart=a");
         Assert.Equal("a@1 running; b@2 running", cluster.Resources);
         if (isHeld) cluster.Act("b", ResourceAction.Hold);
 
-        cluster.Views([2, 3]);
+        cluster.FormViews([2, 3]);
         cluster.Run(2);
 
         Assert.Equal("a@3 running; b@2 running", cluster.Resources);
@@ -32,11 +32,11 @@ public sealed class PlacementTests
     }
 
     [Fact]
-    public void What_is_broken_everywhere_does_not_take_what_it_runs_with_from_node_to_node_for_ever()
+    public void Resource_that_fails_everywhere_does_not_keep_moving_its_colocated_resource()
     {
         var cluster = new Cluster(2, "ip; web with=ip restarts=0");
-        foreach (var machine in cluster.Machines) machine.Broken.Add("web");
-        cluster.Views([1, 2]);
+        foreach (var node in cluster.Nodes) node.Broken.Add("web");
+        cluster.FormViews([1, 2]);
         cluster.Run(2);
         cluster.Log.Clear();
 
@@ -47,25 +47,25 @@ public sealed class PlacementTests
     }
 
     [Fact]
-    public void Another_section_takes_effect_when_all_members_have_read_it()
+    public void New_resources_section_takes_effect_once_all_members_have_read_it()
     {
-        var cluster = Cluster.Formed(3, "web prefer=3");
-        cluster[1].ReadSection("web prefer=3; mail prefer=2");
-        cluster[2].ReadSection("web prefer=3; mail prefer=2");
+        var cluster = Cluster.CreateFormed(3, "web prefer=3");
+        cluster[1].ReloadResources("web prefer=3; mail prefer=2");
+        cluster[2].ReloadResources("web prefer=3; mail prefer=2");
         cluster.Run(2);
         Assert.Equal("web@3 running", cluster.Resources);
 
-        cluster[3].ReadSection("web prefer=3; mail prefer=2");
+        cluster[3].ReloadResources("web prefer=3; mail prefer=2");
         cluster.Run(2);
 
         Assert.Equal("web@3 running; mail@2 running", cluster.Resources);
     }
 
     [Fact]
-    public void A_resource_moves_to_where_fewer_of_its_probes_fail_once_that_has_stood_and_not_when_all_lose_the_same()
+    public void Resource_moves_after_a_delay_to_a_node_with_fewer_failing_probes_but_not_on_a_tie()
     {
-        var cluster = Cluster.Formed(2, "web prefer=1 failback=always probes=gateway,dns");
-        cluster.Views([1, 2]);
+        var cluster = Cluster.CreateFormed(2, "web prefer=1 failback=always probes=gateway,dns");
+        cluster.FormViews([1, 2]);
         cluster[1].FailProbes("gateway");
         cluster.Run(4);
         cluster[2].FailProbes("gateway");
@@ -78,8 +78,8 @@ public sealed class PlacementTests
         cluster.Run(2);
         Assert.Equal("web@2 running", cluster.Resources);
 
-        cluster.Views([1], [2]);
-        cluster.Views([1, 2]);
+        cluster.FormViews([1], [2]);
+        cluster.FormViews([1, 2]);
         cluster.Run(2);
         Assert.Equal("web@2 running", cluster.Resources);
         cluster[1].FailProbes();
@@ -88,21 +88,21 @@ public sealed class PlacementTests
     }
 
     [Fact]
-    public void A_resource_runs_only_where_it_may()
+    public void Resource_runs_only_on_its_allowed_nodes()
     {
-        var cluster = Cluster.Formed(3, "web only=3");
+        var cluster = Cluster.CreateFormed(3, "web only=3");
         Assert.Equal("web@3 running", cluster.Resources);
 
-        cluster.Views([1, 2]);
+        cluster.FormViews([1, 2]);
         cluster.Run(2);
 
         Assert.Equal("web blocked: it can run nowhere: node 1 is not among those where web may run; node 2 is not among those where web may run", cluster.Resources);
     }
 
     [Fact]
-    public void Resources_tied_together_move_as_one_and_the_follower_starts_last_and_stops_first()
+    public void Colocated_resources_move_together_and_the_dependent_starts_last_and_stops_first()
     {
-        var cluster = Cluster.Formed(3, "ip prefer=2; web with=ip");
+        var cluster = Cluster.CreateFormed(3, "ip prefer=2; web with=ip");
         Assert.Equal("ip@2 running; web@2 running", cluster.Resources);
 
         cluster.Standby(2);
@@ -112,15 +112,15 @@ public sealed class PlacementTests
     }
 
     [Fact]
-    public void Resources_tied_together_run_where_each_of_them_can() =>
-        Assert.Equal("ip@3 running; web@3 running", Cluster.Formed(3, "ip prefer=2; web with=ip only=3").Resources);
+    public void Colocated_resources_run_on_a_node_that_all_of_them_allow() =>
+        Assert.Equal("ip@3 running; web@3 running", Cluster.CreateFormed(3, "ip prefer=2; web with=ip only=3").Resources);
 
     [Fact]
-    public void A_follower_that_keeps_failing_takes_the_others_along_and_stays_behind_only_where_no_node_is_left_to_it()
+    public void Failing_dependent_moves_its_colocation_group_and_fails_alone_once_no_node_is_left()
     {
         var cluster = new Cluster(2, "ip; web with=ip restarts=0");
         cluster[1].Broken.Add("web");
-        cluster.Views([1, 2]);
+        cluster.FormViews([1, 2]);
         cluster.Run(2);
         Assert.Equal("ip@2 running; web@2 running", cluster.Resources);
 
@@ -132,24 +132,24 @@ public sealed class PlacementTests
     }
 
     [Fact]
-    public void A_resource_starts_after_those_it_needs_wherever_they_run()
+    public void Resource_starts_after_its_dependencies_even_on_other_nodes()
     {
         var cluster = new Cluster(3, "web prefer=1 after=db; db prefer=2");
-        cluster[2].Slow.Add("db");
-        cluster.Views([1, 2, 3]);
+        cluster[2].SlowToStart.Add("db");
+        cluster.FormViews([1, 2, 3]);
         cluster.Run(2);
         Assert.Equal("web blocked: it starts after db, which does not run yet; db@2 starting", cluster.Resources);
 
-        cluster[2].Slow.Clear();
+        cluster[2].SlowToStart.Clear();
         cluster.Standby(2);
 
         Assert.Equal("web@1 running; db@3 running", cluster.Resources);
     }
 
     [Fact]
-    public void Resources_that_are_apart_never_share_a_node()
+    public void Anti_colocated_resources_never_share_a_node()
     {
-        var cluster = Cluster.Formed(3, "a only=1,2; b only=1,2 apart=a");
+        var cluster = Cluster.CreateFormed(3, "a only=1,2; b only=1,2 apart=a");
         Assert.Equal("a@1 running; b@2 running", cluster.Resources);
 
         cluster.Standby(2);
@@ -163,9 +163,9 @@ public sealed class PlacementTests
     [InlineData("web prefer=3", "web@1 running", "web@1 running")]
     [InlineData("web prefer=3 failback=always", "web@3 running", "web@3 running")]
     [InlineData("web prefer=3 failback=10s", "web@1 running", "web@3 running")]
-    public void A_resource_goes_back_never_or_at_once_or_after_a_time(string resources, string soon, string later)
+    public void Failback_happens_never_immediately_or_after_a_delay_as_configured(string resources, string soon, string later)
     {
-        var cluster = Cluster.Formed(3, resources);
+        var cluster = Cluster.CreateFormed(3, resources);
         cluster.Standby(3);
         Assert.Equal("web@1 running", cluster.Resources);
 
@@ -177,9 +177,9 @@ public sealed class PlacementTests
     }
 
     [Fact]
-    public void A_node_that_leaves_gives_back_what_it_has_first()
+    public void Leaving_node_hands_over_its_resources_first()
     {
-        var cluster = Cluster.Formed(3, "web");
+        var cluster = Cluster.CreateFormed(3, "web");
 
         cluster[1].Leave();
         cluster.Settle();
@@ -190,9 +190,9 @@ public sealed class PlacementTests
     }
 
     [Fact]
-    public void What_a_keeper_had_that_does_not_answer_may_still_run_and_does_not_move()
+    public void Resource_of_an_unresponsive_keeper_becomes_unknown_and_does_not_move()
     {
-        var cluster = Cluster.Formed(3, "web");
+        var cluster = Cluster.CreateFormed(3, "web");
 
         cluster[1].Failover.OnKeeperGone(cluster[1]);
         cluster.Run(60);
@@ -202,11 +202,11 @@ public sealed class PlacementTests
     }
 
     [Fact]
-    public void A_resource_that_fails_more_often_than_it_may_be_restarted_moves_on()
+    public void Resource_that_exceeds_its_restart_limit_moves_to_another_node()
     {
         var cluster = new Cluster(3, "web restarts=2");
         cluster[1].Broken.Add("web");
-        cluster.Views([1, 2, 3]);
+        cluster.FormViews([1, 2, 3]);
         cluster.Run(2);
 
         Assert.Equal("web@2 running", cluster.Resources);
@@ -217,8 +217,8 @@ public sealed class PlacementTests
     public void A_resource_that_failed_everywhere_is_failed_until_an_operator_clears_it()
     {
         var cluster = new Cluster(2, "web restarts=0");
-        foreach (var machine in cluster.Machines) machine.Broken.Add("web");
-        cluster.Views([1, 2]);
+        foreach (var node in cluster.Nodes) node.Broken.Add("web");
+        cluster.FormViews([1, 2]);
         cluster.Run(2);
         Assert.Equal("web failed: it can run nowhere: web failed 1 times on node 1 (exit status 1); web failed 1 times on node 2 (exit status 1); it is tried again after pauses that grow up to a minute", cluster.Resources);
 
@@ -229,26 +229,26 @@ public sealed class PlacementTests
     }
 
     [Fact]
-    public void Where_an_operator_moved_a_resource_is_forgotten_when_that_node_goes_away()
+    public void Manual_move_is_cleared_when_the_target_node_leaves()
     {
-        var cluster = Cluster.Formed(3, "web prefer=1 failback=always");
+        var cluster = Cluster.CreateFormed(3, "web prefer=1 failback=always");
         cluster.Act("web", ResourceAction.Move, 3);
         Assert.Equal("web@3 running", cluster.Resources);
 
-        cluster.Views([1, 2]);
+        cluster.FormViews([1, 2]);
         cluster.Run(2);
         Assert.Equal("web@1 running", cluster.Resources);
         cluster[3].Start();
-        cluster.Views([1, 2, 3]);
+        cluster.FormViews([1, 2, 3]);
         cluster.Run(2);
 
         Assert.Equal("web@1 running", cluster.Resources);
     }
 
     [Fact]
-    public void What_an_operator_stopped_runs_nowhere_until_it_is_started_again()
+    public void Resource_stopped_by_an_operator_stays_stopped_until_started_again()
     {
-        var cluster = Cluster.Formed(3, "web");
+        var cluster = Cluster.CreateFormed(3, "web");
 
         cluster.Act("web", ResourceAction.Stop);
         Assert.Equal("web stopped: an operator stopped it", cluster.Resources);
@@ -258,9 +258,9 @@ public sealed class PlacementTests
     }
 
     [Fact]
-    public void What_an_operator_holds_is_left_alone_until_it_is_released()
+    public void Resource_on_hold_is_neither_moved_nor_stopped_until_released()
     {
-        var cluster = Cluster.Formed(3, "web");
+        var cluster = Cluster.CreateFormed(3, "web");
 
         cluster.Act("web", ResourceAction.Hold);
         cluster.Standby(1);
@@ -274,13 +274,13 @@ public sealed class PlacementTests
     }
 
     [Fact]
-    public void Resources_without_a_wish_go_where_there_is_least_to_do() =>
-        Assert.Equal("a@1 running; b@2 running; c@3 running; d@1 running", Cluster.Formed(3, "a; b; c prefer=3; d").Resources);
+    public void Resources_without_a_preference_go_to_the_least_loaded_node() =>
+        Assert.Equal("a@1 running; b@2 running; c@3 running; d@1 running", Cluster.CreateFormed(3, "a; b; c prefer=3; d").Resources);
 
     [Fact]
-    public void Where_no_node_is_left_the_reason_names_each()
+    public void Reason_lists_every_node_when_no_node_can_run_the_resource()
     {
-        var cluster = Cluster.Formed(2, "web");
+        var cluster = Cluster.CreateFormed(2, "web");
 
         cluster.Standby(1);
         cluster.Standby(2);
@@ -289,11 +289,11 @@ public sealed class PlacementTests
     }
 
     [Fact]
-    public void Failures_are_forgotten_when_it_has_run_for_ten_minutes()
+    public void Failure_counts_are_cleared_after_the_resource_has_run_for_ten_minutes()
     {
         var cluster = new Cluster(2, "web prefer=1 restarts=0 failback=always");
         cluster[1].Broken.Add("web");
-        cluster.Views([1, 2]);
+        cluster.FormViews([1, 2]);
         cluster.Run(2);
         cluster[1].Broken.Clear();
         Assert.Equal("web@2 running", cluster.Resources);
@@ -304,12 +304,12 @@ public sealed class PlacementTests
     }
 
     [Fact]
-    public void Nothing_is_given_to_a_node_whose_keeper_has_not_answered_since_it_started()
+    public void Node_gets_no_resources_until_its_keeper_has_reported()
     {
-        var cluster = Cluster.Formed(3, "web prefer=1 failback=always");
+        var cluster = Cluster.CreateFormed(3, "web prefer=1 failback=always");
 
         cluster[1].Start(hasKeeper: false);
-        cluster.Views([1, 2, 3]);
+        cluster.FormViews([1, 2, 3]);
         cluster.Run(60);
 
         Assert.Equal("web@2 running", cluster.Resources);

@@ -6,28 +6,28 @@ namespace Membership.Failover.Tests;
 public sealed class PowerOnTests
 {
     [Fact]
-    public void A_level_that_reports_on_does_not_replace_the_power_on()
+    public void Fenced_node_is_powered_on_even_if_another_fencing_level_reports_on()
     {
-        var cluster = PowerTests.WithDevices(3, PowerTests.Exclusive);
+        var cluster = FencingTests.CreateWithFenceDevices(3, FencingTests.ExclusiveDb);
         cluster.Devices.WithFasterLevelOn.Add(1);
 
-        cluster.Views([2, 3]);
+        cluster.FormViews([2, 3]);
         cluster.Run(2);
 
-        Assert.Equal(["2 switches 1 off", "2 switches 1 on"], cluster.Devices.Switched);
-        Assert.Empty(cluster.Devices.Off);
+        Assert.Equal(["2 switches 1 off", "2 switches 1 on"], cluster.Devices.PowerCommands);
+        Assert.Empty(cluster.Devices.PoweredOff);
     }
 
     [Fact]
-    public void A_dead_level_causes_a_limited_number_of_power_on_attempts()
+    public void Unresponsive_fencing_level_causes_a_limited_number_of_power_on_attempts()
     {
-        var cluster = PowerTests.WithDevices(3, PowerTests.Exclusive);
+        var cluster = FencingTests.CreateWithFenceDevices(3, FencingTests.ExclusiveDb);
         cluster.Devices.WithDeadLevel.Add(1);
 
-        cluster.Views([2, 3]);
+        cluster.FormViews([2, 3]);
         cluster.Run(300);
 
-        Assert.Equal(5, cluster.Devices.Switched.Count(static order => order == "2 switches 1 on"));
+        Assert.Equal(5, cluster.Devices.PowerCommands.Count(static order => order == "2 switches 1 on"));
         Assert.True(cluster[2].Failover.State.Machines.Single(static machine => machine.Node == new NodeId(1)).IsStarting);
     }
 }

@@ -5,27 +5,27 @@ namespace Membership.Failover.Tests;
 /// <summary>Tests the retry backoff of a resource that has failed on every node, over hours of virtual time, and the timers behind it.</summary>
 public sealed class RetryTests
 {
-    private static readonly int[] GrowingPauses = [2, 4, 8, 16, 32, 60, 60];
+    private static readonly int[] BackoffDelays = [2, 4, 8, 16, 32, 60, 60];
 
     [Theory]
     [InlineData("process")]
     [InlineData("ip")]
-    public void A_resource_that_always_fails_is_retried_every_minute_and_disturbs_nothing_else(string type)
+    public void Resource_that_always_fails_is_retried_every_minute_without_affecting_others(string type)
     {
-        var cluster = Cluster.Formed(3, $"report type={type} prefer=1; db prefer=3 exclusive");
+        var cluster = Cluster.CreateFormed(3, $"report type={type} prefer=1; db prefer=3 exclusive");
         FailEverywhere(cluster, "report");
 
-        var pauses = Pauses(cluster, "report", rounds: 70);
+        var delays = MeasureRetryDelays(cluster, "report", rounds: 70);
 
-        Assert.Equal([.. GrowingPauses, .. Enumerable.Repeat(60, 63)], pauses);
+        Assert.Equal([.. BackoffDelays, .. Enumerable.Repeat(60, 63)], delays);
         Assert.EndsWith("db@3 running", cluster.Resources, StringComparison.Ordinal);
         Assert.DoesNotContain(cluster.Log, line => line.EndsWith(" db", StringComparison.Ordinal));
     }
 
     [Fact]
-    public void The_pause_stays_at_a_minute_for_a_year_of_retries()
+    public void Retry_delay_stays_at_one_minute_for_a_year_of_retries()
     {
-        var (table, schedule, now) = (FailedTable(), new RetrySchedule(), new Instant(0));
+        var (table, schedule, now) = (CreateFailedTable(), new RetrySchedule(), new Instant(0));
         var last = now;
 
         for (var round = 0; round < 366 * 24 * 60; round++)
@@ -39,49 +39,49 @@ public sealed class RetryTests
     }
 
     [Fact]
-    public void A_program_that_ran_and_then_failed_last_on_the_first_member_is_retried_after_two_seconds()
+    public void Backoff_starts_at_two_seconds_when_a_running_resource_fails_last_on_the_first_member()
     {
-        var cluster = Cluster.Formed(3, "app restarts=0 only=1,2 prefer=2,1");
+        var cluster = Cluster.CreateFormed(3, "app restarts=0 only=1,2 prefer=2,1");
         cluster[2].Fail("app");
         cluster.Run(1);
         Assert.Equal("app@1 running", cluster.Resources);
 
         cluster[1].Fail("app");
 
-        Assert.Equal(GrowingPauses, Pauses(cluster, "app", GrowingPauses.Length));
+        Assert.Equal(BackoffDelays, MeasureRetryDelays(cluster, "app", BackoffDelays.Length));
     }
 
     [Theory]
     [InlineData(599, 60)]
     [InlineData(601, 2)]
-    public void The_pause_starts_over_after_ten_minutes_of_running_without_recorded_failures(int runs, int pause)
+    public void Backoff_resets_after_ten_minutes_of_running_without_recorded_failures(int runSeconds, int delay)
     {
-        var cluster = Cluster.Formed(2, "app restarts=0 prefer=1");
+        var cluster = Cluster.CreateFormed(2, "app restarts=0 prefer=1");
         FailEverywhere(cluster, "app");
-        Pauses(cluster, "app", GrowingPauses.Length);
-        foreach (var machine in cluster.Machines) machine.Broken.Clear();
-        Pauses(cluster, "app", rounds: 1);
-        cluster.Run(runs);
+        MeasureRetryDelays(cluster, "app", BackoffDelays.Length);
+        foreach (var node in cluster.Nodes) node.Broken.Clear();
+        MeasureRetryDelays(cluster, "app", rounds: 1);
+        cluster.Run(runSeconds);
         Assert.Empty(cluster[1].Failover.State.Resources[0].Failures);
 
         FailEverywhere(cluster, "app");
 
-        Assert.Equal([pause], Pauses(cluster, "app", rounds: 1));
+        Assert.Equal([delay], MeasureRetryDelays(cluster, "app", rounds: 1));
     }
 
     [Fact]
     public void A_first_member_that_keeps_leaving_and_joining_does_not_postpone_the_retry()
     {
-        var cluster = Cluster.Formed(3, "app restarts=0 only=2,3 prefer=2");
+        var cluster = Cluster.CreateFormed(3, "app restarts=0 only=2,3 prefer=2");
         FailEverywhere(cluster, "app", owner: 2);
-        Pauses(cluster, "app", GrowingPauses.Length);
-        foreach (var machine in cluster.Machines) machine.Broken.Clear();
+        MeasureRetryDelays(cluster, "app", BackoffDelays.Length);
+        foreach (var node in cluster.Nodes) node.Broken.Clear();
 
         for (var flap = 0; flap < 2; flap++)
         {
-            cluster.Views([1], [2, 3]);
+            cluster.FormViews([1], [2, 3]);
             cluster.Run(16);
-            cluster.Views([1, 2, 3]);
+            cluster.FormViews([1, 2, 3]);
             cluster.Run(16);
         }
 
@@ -91,13 +91,13 @@ public sealed class RetryTests
     [Fact]
     public void A_shorter_failback_delay_from_a_reload_does_not_inherit_the_old_deadline()
     {
-        var cluster = Cluster.Formed(3, "app prefer=1 failback=86400s");
+        var cluster = Cluster.CreateFormed(3, "app prefer=1 failback=86400s");
         cluster.Standby(1);
         cluster.Standby(1, isOn: false);
         cluster.Run(1);
         Assert.Equal("app@2 running", cluster.Resources);
 
-        foreach (var machine in cluster.Machines) machine.ReadSection("app prefer=1 failback=10s");
+        foreach (var node in cluster.Nodes) node.ReloadResources("app prefer=1 failback=10s");
         cluster.Run(11);
 
         Assert.Equal("app@1 running", cluster.Resources);
@@ -106,55 +106,55 @@ public sealed class RetryTests
     [Fact]
     public void A_probe_that_flaps_for_days_without_quorum_does_not_fill_the_queue_of_operations()
     {
-        var cluster = Cluster.Formed(3, "app prefer=3 probes=ping failback=always");
-        cluster.Views([1, 2], [3]);
+        var cluster = Cluster.CreateFormed(3, "app prefer=3 probes=ping failback=always");
+        cluster.FormViews([1, 2], [3]);
         cluster.Run(3);
         for (var change = 0; change <= 70_000; change++) cluster[3].FailProbes(change % 2 == 0 ? ["ping"] : []);
-        var before = cluster.Messages;
+        var before = cluster.MessageCount;
 
-        cluster.Views([1, 2, 3]);
+        cluster.FormViews([1, 2, 3]);
         cluster.Run(10);
 
-        Assert.InRange(cluster.Messages - before, 1, 20);
+        Assert.InRange(cluster.MessageCount - before, 1, 20);
         Assert.Equal("app@1 running", cluster.Resources);
     }
 
     [Fact]
-    public void The_pause_between_fruitless_fence_queries_stays_at_a_minute_for_a_year()
+    public void Delay_between_failed_fence_device_queries_stays_at_one_minute_for_a_year()
     {
-        var errand = new Errand(new PowerTarget(new NodeId(2), TimeSpan.FromMinutes(10), StaysOff: false), default);
-        errand.Begin(PowerNeed.Knowledge, absence: 1, default, ShotTurn.None);
-        var last = errand.Next;
+        var fenceTask = new Errand(new PowerTarget(new NodeId(2), TimeSpan.FromMinutes(10), StaysOff: false), default);
+        fenceTask.Begin(PowerNeed.Knowledge, absence: 1, default, ShotTurn.None);
+        var last = fenceTask.Next;
 
-        for (var round = 0; round < 366 * 24 * 60; round++) errand.Take(PowerAnswer.Unknown, last = errand.Next, TimeSpan.FromHours(1));
+        for (var round = 0; round < 366 * 24 * 60; round++) fenceTask.Take(PowerAnswer.Unknown, last = fenceTask.Next, TimeSpan.FromHours(1));
 
-        Assert.Equal(TimeSpan.FromMinutes(1), errand.Next - last);
+        Assert.Equal(TimeSpan.FromMinutes(1), fenceTask.Next - last);
     }
 
     private static void FailEverywhere(Cluster cluster, string name, int owner = 1)
     {
-        foreach (var machine in cluster.Machines) machine.Broken.Add(name);
+        foreach (var node in cluster.Nodes) node.Broken.Add(name);
         cluster[owner].Fail(name);
     }
 
     /// <summary>Returns the delays in seconds between the next retries. Waits at most two minutes for each retry.</summary>
-    private static List<int> Pauses(Cluster cluster, string name, int rounds)
+    private static List<int> MeasureRetryDelays(Cluster cluster, string name, int rounds)
     {
-        List<int> pauses = [];
-        while (pauses.Count < rounds)
+        List<int> delays = [];
+        while (delays.Count < rounds)
         {
             cluster.Settle();
             var (before, seconds) = (Starts(), 0);
             for (; Starts() == before && seconds < 120; seconds++) cluster.Run(1);
-            pauses.Add(seconds);
+            delays.Add(seconds);
         }
 
-        return pauses;
+        return delays;
 
         ulong Starts() => cluster[1].Failover.State.Resources.Single(resource => resource.Spec.Name == name).StartNumber;
     }
 
-    private static ResourceTable FailedTable()
+    private static ResourceTable CreateFailedTable()
     {
         var (table, node) = (new ResourceTable(), new NodeId(1));
         table.Know(1, SpecLine.Parse("app restarts=0"));

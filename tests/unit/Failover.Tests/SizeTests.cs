@@ -9,7 +9,7 @@ namespace Membership.Failover.Tests;
 public sealed class SizeTests(ITestOutputHelper output)
 {
     [Fact]
-    public void Five_hundred_resources_on_sixteen_nodes_are_decided_in_one_pass()
+    public void Five_hundred_resources_on_sixteen_nodes_are_placed_in_one_pass()
     {
         var line = string.Join("; ", Enumerable.Range(0, 500).Select(i => (i % 5) switch
         {

@@ -10,33 +10,33 @@ internal static class SpecLine
 
     private static ResourceSpec ParseOne(string line)
     {
-        var words = line.Split(' ');
-        return words.Skip(1).Aggregate(new ResourceSpec(words[0], "process", "{}"), Add);
+        var tokens = line.Split(' ');
+        return tokens.Skip(1).Aggregate(new ResourceSpec(tokens[0], "process", "{}"), ApplyOption);
     }
 
-    private static ResourceSpec Add(ResourceSpec spec, string word)
+    private static ResourceSpec ApplyOption(ResourceSpec spec, string option)
     {
-        var (key, value) = word.Split('=') is [var left, var right] ? (left, right) : (word, "");
+        var (key, value) = option.Split('=') is [var left, var right] ? (left, right) : (option, "");
         return key switch
         {
-            "prefer" => spec with { Prefer = Nodes(value) },
-            "only" => spec with { Only = Nodes(value) },
+            "prefer" => spec with { Prefer = ParseNodes(value) },
+            "only" => spec with { Only = ParseNodes(value) },
             "with" => spec with { With = value },
             "after" => spec with { After = value.Split(',') },
             "apart" => spec with { ApartFrom = value.Split(',') },
             "failback" when value == "always" => spec with { Failback = Failback.Always },
-            "failback" => spec with { Failback = Failback.After, FailbackAfter = TimeSpan.FromSeconds(Number(value.TrimEnd('s'))) },
-            "restarts" => spec with { Restarts = Number(value) },
+            "failback" => spec with { Failback = Failback.After, FailbackAfter = TimeSpan.FromSeconds(ParseNumber(value.TrimEnd('s'))) },
+            "restarts" => spec with { Restarts = ParseNumber(value) },
             "probes" => spec with { Probes = value.Split(',') },
             "type" => spec with { Type = value },
             "exclusive" => spec with { Exclusive = true, FencesOnStopFailure = true },   // the default for an exclusive resource in a configuration file
             "fence" => spec with { FencesOnStopFailure = true },
             "both" => spec with { ServesBothSides = true },
-            _ => throw new ArgumentException($"unknown resource option: {word}"),
+            _ => throw new ArgumentException($"unknown resource option: {option}"),
         };
     }
 
-    private static NodeId[] Nodes(string list) => [.. list.Split(',').Select(node => new NodeId((ushort)Number(node)))];
+    private static NodeId[] ParseNodes(string list) => [.. list.Split(',').Select(node => new NodeId((ushort)ParseNumber(node)))];
 
-    private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
+    private static int ParseNumber(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 }

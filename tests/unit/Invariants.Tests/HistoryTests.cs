@@ -1,7 +1,7 @@
 using Membership.Links;
 using Membership.Totem;
 using Xunit;
-using static Membership.Invariants.Tests.Script;
+using static Membership.Invariants.Tests.HistoryBuilder;
 
 namespace Membership.Invariants.Tests;
 
@@ -12,31 +12,31 @@ public class HistoryTests
     private static readonly RingId B = Ring(8);
 
     [Fact]
-    public void A_restart_without_its_disk_counts_as_a_new_identity()
+    public void Node_restarted_without_its_disk_may_use_a_lower_ring_sequence()
     {
-        var script = new Script();
-        var first = script.Node(1);
+        var script = new HistoryBuilder();
+        var first = script.StartNode(1);
         script.Form(B, first);
         script.Crash(first);
 
-        var second = script.Node(1, boot: 2, hasDisk: false);
+        var second = script.StartNode(1, incarnation: 2, hasDisk: false);
         script.Form(new RingId(new NodeId(1), 4, 9UL << 32), second);
 
         Assert.Empty(script.Checker.Violations);
     }
 
     [Fact]
-    public void A_message_after_a_gap_is_accepted_when_its_sender_came_along_in_a_recovery_that_failed()
+    public void Delivery_after_a_gap_is_accepted_only_if_the_sender_took_part_in_a_failed_recovery()
     {
-        Assert.Empty(GapThenOutsider(recoveredWith: 3));
-        Assert.Equal("I19", Assert.Single(GapThenOutsider(recoveredWith: 2)).Id);
+        Assert.Empty(DeliverFromNonMemberAfterGap(recoveredWith: 3));
+        Assert.Equal("I19", Assert.Single(DeliverFromNonMemberAfterGap(recoveredWith: 2)).Id);
     }
 
     [Fact]
-    public void A_message_that_turns_up_behind_a_delivery_shows_the_gap_of_the_first_reader()
+    public void Later_delivery_of_an_earlier_message_reveals_a_gap_on_another_node()
     {
-        var script = new Script();
-        var (p, q) = (script.Node(1), script.Node(2));
+        var script = new HistoryBuilder();
+        var (p, q) = (script.StartNode(1), script.StartNode(2));
         script.Form(A, p, q);
         script.Send(p);
         script.Send(q);
@@ -48,10 +48,10 @@ public class HistoryTests
     }
 
     [Fact]
-    public void A_message_sent_after_a_delivery_is_ordered_after_it()
+    public void Message_ordered_before_its_causal_predecessor_violates_I21()
     {
-        var script = new Script();
-        var (p, q) = (script.Node(1), script.Node(2));
+        var script = new HistoryBuilder();
+        var (p, q) = (script.StartNode(1), script.StartNode(2));
         script.Form(A, p, q);
         script.Deliver(p, A, 5, q, script.Send(q));
 
@@ -61,31 +61,31 @@ public class HistoryTests
     }
 
     [Fact]
-    public void A_sender_that_goes_another_way_and_returns_may_have_sent_what_this_node_never_sees()
+    public void Counter_gap_is_allowed_after_the_sender_was_in_another_partition()
     {
-        var script = new Script();
-        var (p, q) = (script.Node(1), script.Node(2));
+        var script = new HistoryBuilder();
+        var (p, q) = (script.StartNode(1), script.StartNode(2));
         script.Form(A, p, q);
         for (var i = 0; i < 3; i++) script.Send(p);
         script.Deliver(p, A, 1, p, 1);
-        script.Transitional(q, Ring(8, 2), A, q);
+        script.InstallTransitional(q, Ring(8, 2), A, q);
         script.Deliver(q, A, 1, p, 1);
-        script.Regular(q, Ring(8, 2), q);
+        script.InstallRegular(q, Ring(8, 2), q);
         script.Deliver(p, A, 2, p, 2);
-        script.Move(p, A, Ring(9), [p], [p]);
+        script.MoveToRing(p, A, Ring(9), [p], [p]);
 
-        script.Move(p, Ring(9), Ring(12), [p], [p, q]);
-        script.Move(q, Ring(8, 2), Ring(12), [q], [p, q]);
+        script.MoveToRing(p, Ring(9), Ring(12), [p], [p, q]);
+        script.MoveToRing(q, Ring(8, 2), Ring(12), [q], [p, q]);
         script.Deliver(q, Ring(12), 1, p, 3);
 
         Assert.Empty(script.Checker.Violations);
     }
 
     [Fact]
-    public void A_withdrawn_message_is_never_delivered()
+    public void Delivering_a_withdrawn_message_violates_I24()
     {
-        var script = new Script();
-        var (p, q) = (script.Node(1), script.Node(2));
+        var script = new HistoryBuilder();
+        var (p, q) = (script.StartNode(1), script.StartNode(2));
         script.Form(A, p, q);
         script.Checker.Failed(p, script.Now, script.Send(p));
 
@@ -95,7 +95,7 @@ public class HistoryTests
     }
 
     [Fact]
-    public void Streams_of_the_command_line_are_read_and_judged()
+    public void JSON_event_streams_from_the_CLI_are_parsed_and_checked()
     {
         var tail = (string node, string seq) => new[]
         {
@@ -120,19 +120,19 @@ public class HistoryTests
     }
 
     [Fact]
-    public void A_stream_that_was_cut_is_refused() =>
+    public void Interrupted_event_stream_is_rejected() =>
         Assert.Throws<FormatException>(() => new JsonHistory().AddTail(new NodeId(1), ["""{"event":"cut","resume":7}"""]));
 
     [Theory]
     [InlineData("1.2a.9f3c51d0")]
     [InlineData("t:1.2b.00000001/2.2a.9f3c51d0")]
-    public void View_ids_are_read_as_they_are_written(string text) => Assert.Equal(text, JsonHistory.ParseViewId(text).ToString());
+    public void View_ids_round_trip_through_text(string text) => Assert.Equal(text, JsonHistory.ParseViewId(text).ToString());
 
     /// <summary>Builds a history in which q skips a message from p and then delivers one from s. Neither sender is in q's transitional view.</summary>
-    private static IReadOnlyList<Violation> GapThenOutsider(ushort recoveredWith)
+    private static IReadOnlyList<Violation> DeliverFromNonMemberAfterGap(ushort recoveredWith)
     {
-        var script = new Script();
-        var (p, q, s) = (script.Node(1), script.Node(2), script.Node(3));
+        var script = new HistoryBuilder();
+        var (p, q, s) = (script.StartNode(1), script.StartNode(2), script.StartNode(3));
         script.Form(A, p, q, s);
         script.Send(p);
         script.Send(s);
@@ -140,10 +140,10 @@ public class HistoryTests
         script.Crash(p);
         script.Crash(s);
         script.Checker.Recovering(q, A, [new NodeId(recoveredWith)]);
-        script.Transitional(q, B, A, q);
+        script.InstallTransitional(q, B, A, q);
         script.Deliver(q, A, 2, s, 1);
-        script.Regular(q, B, q);
-        script.Cut();
+        script.InstallRegular(q, B, q);
+        script.Finish();
         return script.Checker.Violations;
     }
 }

@@ -8,38 +8,38 @@ public sealed class AllocationTests
     private static readonly LinkId A = new(0);
 
     [Fact]
-    public void Ten_thousand_datagrams_sent_and_received_allocate_nothing()
+    public void Sending_and_receiving_datagrams_allocates_nothing()
     {
         using var cluster = new TestCluster(2, ciphers: new AesGcmSuite()).Settle();
-        var wire = new Wire(cluster[2].Links, cluster[1].Id);
+        var wire = new DirectConnection(cluster[2].Links, cluster[1].Id);
         var frame = SendTests.Bytes(1300);
         var now = cluster.Now;
         Exchange(cluster, wire, frame, ref now, 1000);
 
-        var allocated = Allocations.Of(() => Exchange(cluster, wire, frame, ref now, 3500));
+        var allocated = Allocations.Measure(() => Exchange(cluster, wire, frame, ref now, 3500));
 
         Assert.Equal(0, allocated);
         Assert.Equal(2 * (1000 + (Allocations.Rounds * 3500)), wire.Received);
     }
 
     [Fact]
-    public void Refused_datagrams_allocate_nothing()
+    public void Dropping_replayed_or_corrupted_datagrams_allocates_nothing()
     {
         using var cluster = new TestCluster(2, ciphers: new AesGcmSuite());
         cluster.Recording = [];
         cluster.Settle();
-        var mine = cluster.Recording.Where(packet => packet.To == cluster[1].Id).Select(packet => packet.Bytes).ToArray();
+        var recorded = cluster.Recording.Where(packet => packet.To == cluster[1].Id).Select(packet => packet.Bytes).ToArray();
         var links = cluster[1].Links;
         var random = new Random(1);
         var bytes = new byte[9000];
-        Refuse(links, cluster, mine, random, bytes, 20_000);
+        InjectInvalidDatagrams(links, cluster, recorded, random, bytes, 20_000);
 
-        var allocated = Allocations.Of(() => Refuse(links, cluster, mine, random, bytes, 20_000));
+        var allocated = Allocations.Measure(() => InjectInvalidDatagrams(links, cluster, recorded, random, bytes, 20_000));
 
         Assert.Equal(0, allocated);
     }
 
-    private static void Exchange(TestCluster cluster, Wire wire, byte[] frame, ref Instant now, int count)
+    private static void Exchange(TestCluster cluster, DirectConnection wire, byte[] frame, ref Instant now, int count)
     {
         var links = cluster[1].Links;
         for (var i = 0; i < count; i++)
@@ -54,7 +54,7 @@ public sealed class AllocationTests
         links.Flush(wire);
     }
 
-    private static void Refuse(LinkLayer links, TestCluster cluster, byte[][] originals, Random random, byte[] bytes, int count)
+    private static void InjectInvalidDatagrams(LinkLayer links, TestCluster cluster, byte[][] originals, Random random, byte[] bytes, int count)
     {
         for (var i = 0; i < count; i++)
         {
@@ -62,12 +62,12 @@ public sealed class AllocationTests
             if (original[1] == 0) continue; // skip handshakes, because an unmodified one may trigger a reply
             original.CopyTo(bytes, 0);
             if (i % 2 == 0) bytes[random.Next(original.Length)] ^= 1;
-            links.OnDatagram(cluster.Now, A, new NodeId(2), bytes.AsSpan(0, original.Length), Deaf.Instance);
+            links.OnDatagram(cluster.Now, A, new NodeId(2), bytes.AsSpan(0, original.Length), NullLinkEffects.Instance);
         }
     }
 
     /// <summary>Passes datagrams directly from one link layer to another.</summary>
-    private sealed class Wire(LinkLayer receiver, NodeId sender) : Deaf
+    private sealed class DirectConnection(LinkLayer receiver, NodeId sender) : NullLinkEffects
     {
         public Instant Now { get; set; }
 
@@ -82,9 +82,9 @@ public sealed class AllocationTests
         public override void Receive(NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> frame) => Received++;
     }
 
-    private class Deaf : ILinkEffects
+    private class NullLinkEffects : ILinkEffects
     {
-        public static readonly Deaf Instance = new();
+        public static readonly NullLinkEffects Instance = new();
 
         public virtual void Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
         {

@@ -10,11 +10,11 @@ public sealed class HandshakeTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void Any_lost_message_of_the_handshake_delays_it_by_one_hello_only(int lost)
+    public void Lost_handshake_message_delays_the_handshake_by_only_one_hello_interval(int lost)
     {
         using var cluster = new TestCluster(2);
         var seen = 0;
-        cluster.Drops = packet => packet.Bytes[1] == 0 && packet.Bytes.Length == WireHeader.Overhead + HandshakeBody.Bytes && ++seen == lost;
+        cluster.ShouldDrop = packet => packet.Bytes[1] == 0 && packet.Bytes.Length == WireHeader.Overhead + HandshakeBody.Bytes && ++seen == lost;
 
         cluster.Start();
 
@@ -22,7 +22,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void Nodes_find_each_other_through_forty_percent_loss()
+    public void Handshakes_complete_with_forty_percent_packet_loss()
     {
         using var cluster = new TestCluster(5, seed: 4) { Loss = 0.4 };
 
@@ -32,11 +32,11 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void Nothing_is_sealed_for_a_boot_before_it_answered_our_challenge()
+    public void No_session_traffic_is_sent_before_the_peer_answers_the_challenge()
     {
         using var cluster = new TestCluster(2);
         cluster.Recording = [];
-        cluster.Drops = packet => packet.From == new NodeId(2) && packet.Bytes[1] == 0 && cluster.Now > new Instant(0) && !IsHello(packet);
+        cluster.ShouldDrop = packet => packet.From == new NodeId(2) && packet.Bytes[1] == 0 && cluster.Now > new Instant(0) && !IsHello(packet);
         cluster.Start();
 
         cluster.Run(TimeSpan.FromSeconds(2));
@@ -46,7 +46,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void The_handshake_body_is_frozen()
+    public void Handshake_body_keeps_its_byte_layout()
     {
         var body = new byte[HandshakeBody.Bytes];
         var message = new HandshakeBody(
@@ -67,7 +67,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void A_long_product_version_is_cut_before_the_ring_digest()
+    public void Long_product_version_is_truncated_before_the_ring_digest_field()
     {
         var body = new byte[HandshakeBody.Bytes];
         (default(HandshakeBody) with { VersionMax = 2, RingDigest = ulong.MaxValue }).Write(body, HandshakeBody.EncodeProduct("0.1.0-a.name.of.more.than.23"));
@@ -76,7 +76,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void What_a_peer_calls_its_product_cannot_harm_a_terminal()
+    public void Unprintable_bytes_in_a_peers_product_version_are_replaced()
     {
         var body = new byte[HandshakeBody.Bytes];
         default(HandshakeBody).Write(body, [0x1b, (byte)'[', (byte)'2', (byte)'J', 0xff, (byte)'x']);
@@ -85,31 +85,31 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void Keys_and_nonces_are_derived_as_the_document_says()
+    public void Keys_and_nonces_are_derived_as_specified_in_the_wire_format()
     {
         using var cluster = new TestCluster(2, ciphers: new AesGcmSuite(LibCrypto.Instance, hasAesInstructions: true));
         cluster.Recording = [];
         cluster.Settle();
-        var boot = cluster[1].Links.Incarnation;
-        byte[] bootBytes = [.. BitConverter.GetBytes(boot.Low), .. BitConverter.GetBytes(boot.High)];
+        var incarnation = cluster[1].Links.Incarnation;
+        byte[] incarnationBytes = [.. BitConverter.GetBytes(incarnation.Low), .. BitConverter.GetBytes(incarnation.High)];
         var hello = cluster.Recording.First(packet => packet.From == new NodeId(1) && packet.Bytes[1] == 0).Bytes;
         var heartbeat = cluster.Recording.First(packet => packet.From == new NodeId(1) && packet.Bytes[1] == 1).Bytes;
 
-        var helloBody = Open(hello, "membership 1 handshake", new byte[16], 0, hello[16..20]);
-        var heartbeatBody = Open(heartbeat, "membership 1", bootBytes, 1, [0, 0, 0, 0]);
+        var helloBody = Decrypt(hello, "membership 1 handshake", new byte[16], 0, hello[16..20]);
+        var heartbeatBody = Decrypt(heartbeat, "membership 1", incarnationBytes, 1, [0, 0, 0, 0]);
 
         Assert.Equal(1, helloBody[0]);
-        Assert.Equal(bootBytes, helloBody[15..31]);
+        Assert.Equal(incarnationBytes, helloBody[15..31]);
         Assert.Equal((byte)BodyKind.HeartbeatWithIds, heartbeatBody[0]);
         Assert.Equal(2, heartbeatBody[1]); // target: node 2
     }
 
     [Fact]
-    public void The_nonces_of_handshakes_are_counted_from_a_random_start()
+    public void Handshake_nonces_count_up_from_a_random_start()
     {
         using var cluster = new TestCluster(3);
         cluster.Recording = [];
-        cluster.Drops = static packet => packet.From != new NodeId(1);
+        cluster.ShouldDrop = static packet => packet.From != new NodeId(1);
         cluster.Start();
         cluster.Run(TimeSpan.FromSeconds(10));
 
@@ -122,7 +122,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void Each_sender_boot_and_link_has_its_own_key()
+    public void Each_sender_incarnation_and_link_has_its_own_key()
     {
         using var ring = new KeyRing([new ClusterKey(1, true, TestCluster.Key(1))], "test", new AesGcmSuite());
         var keys = new[]
@@ -142,7 +142,7 @@ public sealed class HandshakeTests
     }
 
     [Fact]
-    public void Options_that_contradict_themselves_are_refused()
+    public void Invalid_link_options_are_rejected()
     {
         Assert.Throws<ArgumentException>(() => new TestCluster(2, TestCluster.Options() with { LinkCount = 9 }));
         Assert.Throws<ArgumentException>(() => new TestCluster(2, TestCluster.Options() with { DatagramBytesMin = 500 }));
@@ -162,7 +162,7 @@ public sealed class HandshakeTests
     }
 
     /// <summary>Decrypts a datagram with an independent implementation of docs/protocol/wire.md that uses only .NET cryptography classes.</summary>
-    private static byte[] Open(byte[] datagram, string purpose, byte[] salt, byte sender, byte[] nonceHead)
+    private static byte[] Decrypt(byte[] datagram, string purpose, byte[] salt, byte sender, byte[] nonceHead)
     {
         byte[] info = [.. Encoding.ASCII.GetBytes(purpose), 0, .. Encoding.ASCII.GetBytes("test"), 0, sender, 0, 0, 1];
         var key = HKDF.DeriveKey(HashAlgorithmName.SHA256, TestCluster.Key(1), 32, salt, info);

@@ -7,9 +7,9 @@ public sealed class ReconfigureTests
     private static readonly NodeTable Old = Nodes(2, 3, 4), New = Nodes(1, 2, 3, 4);
 
     [Fact]
-    public void Who_stays_notices_nothing_while_a_lower_node_is_added_and_one_never_hears_of_it()
+    public void Adding_a_lower_node_id_leaves_existing_links_up_even_if_one_peer_is_not_reconfigured()
     {
-        using var cluster = Three();
+        using var cluster = StartNodesTwoToFour();
         foreach (var number in new[] { 3, 2 })
         {
             cluster.Reconfigure(cluster[number], options => options with { Nodes = New });
@@ -18,30 +18,30 @@ public sealed class ReconfigureTests
         }
 
         cluster.Start(cluster[1]);
-        Assert.True(cluster.RunUntil(() => Reached(cluster[1]) == "1 2 3", TimeSpan.FromMilliseconds(300)));
+        Assert.True(cluster.RunUntil(() => ReachableNodes(cluster[1]) == "1 2 3", TimeSpan.FromMilliseconds(300)));
         cluster.Run(3 * Second);
 
-        Assert.Equal(("1 2 3 4", "1 2 3 4", "2 3 4"), (Reached(cluster[2]), Reached(cluster[3]), Reached(cluster[4])));
-        Assert.Equal(("1 2 3 4", "2 3 4"), (Heard(cluster[2], 3), Heard(cluster[4], 3)));
+        Assert.Equal(("1 2 3 4", "1 2 3 4", "2 3 4"), (ReachableNodes(cluster[2]), ReachableNodes(cluster[3]), ReachableNodes(cluster[4])));
+        Assert.Equal(("1 2 3 4", "2 3 4"), (NodesHeardByPeer(cluster[2], 3), NodesHeardByPeer(cluster[4], 3)));
         Assert.All(new[] { 2, 3, 4 }, number => Assert.DoesNotContain(cluster[number].Changes, change => change.Peer != new NodeId(1)));
-        Assert.All(cluster.Nodes, node => Assert.Equal((0, 0), (node.Links.Dropped(DropReason.Malformed), node.Incompatibles.Count)));
+        Assert.All(cluster.Nodes, node => Assert.Equal((0, 0), (node.Links.Dropped(DropReason.Malformed), node.Incompatibilities.Count)));
     }
 
     [Fact]
-    public void A_new_node_is_greeted_at_once_and_what_others_say_of_it_is_known_at_once()
+    public void Added_node_is_reachable_and_appears_in_peer_connectivity_reports_immediately()
     {
-        using var cluster = Three();
+        using var cluster = StartNodesTwoToFour();
         cluster.Start(cluster[1]);
         cluster.Reconfigure(cluster[2], options => options with { Nodes = New });
         cluster.Run(5 * Second);
 
         cluster.Reconfigure(cluster[3], options => options with { Nodes = New });
 
-        Assert.True(cluster.RunUntil(() => Reached(cluster[3]) == "1 2 3 4" && Heard(cluster[3], 2).StartsWith('1'), TimeSpan.FromMilliseconds(5)));
+        Assert.True(cluster.RunUntil(() => ReachableNodes(cluster[3]) == "1 2 3 4" && NodesHeardByPeer(cluster[3], 2).StartsWith('1'), TimeSpan.FromMilliseconds(5)));
     }
 
     [Fact]
-    public void Who_is_gone_is_told_as_dead_and_heard_no_more_until_it_comes_back()
+    public void Removed_node_is_reported_dead_and_can_be_added_again_without_accepting_replays()
     {
         using var cluster = new TestCluster(3);
         cluster.Recording = [];
@@ -59,18 +59,18 @@ public sealed class ReconfigureTests
         var change = Assert.Single(cluster[1].Changes);
         Assert.Equal((new NodeId(3), PeerState.Dead, PeerReason.Reconfigured), (change.Peer, change.State, change.Reason));
         cluster.Run(Second);
-        Assert.Equal("1 2", Reached(cluster[1]));
+        Assert.Equal("1 2", ReachableNodes(cluster[1]));
 
         cluster.Reconfigure(cluster[1], options => options);
         cluster.Run(Second);
-        Assert.Equal("1 2 3", Reached(cluster[1]));
+        Assert.Equal("1 2 3", ReachableNodes(cluster[1]));
         cluster[1].Received.Clear();
         foreach (var packet in recording) cluster.Inject(packet);
         Assert.Empty(cluster[1].Received);
     }
 
     [Fact]
-    public void Files_may_differ_between_peers_that_name_nodes_and_status_follows_them()
+    public void Wire_version_2_peers_may_differ_in_configuration_and_status_shows_their_digests()
     {
         using var cluster = new TestCluster(2);
         cluster.Configure(cluster[2], options => options with { ConfigurationDigest = 7 });
@@ -84,56 +84,56 @@ public sealed class ReconfigureTests
         Assert.Equal(8ul, cluster[1].Peer(2).ConfigurationDigest);
         Assert.Equal(0ul, cluster[2].Peer(1).ConfigurationDigest);
         Assert.Empty(cluster[1].Changes);
-        Assert.Empty(cluster[1].Incompatibles);
+        Assert.Empty(cluster[1].Incompatibilities);
     }
 
     [Fact]
-    public void A_peer_of_wire_version_1_is_understood_while_the_files_are_equal_and_again_when_they_are()
+    public void Wire_version_1_peer_is_reachable_only_while_the_configurations_match()
     {
         using var cluster = new TestCluster(3);
         cluster.Configure(cluster[3], options => options with { WireVersionMax = 1, RingDigest = 99 });
         cluster.Settle();
         Assert.Equal((2, 1), (cluster[1].Peer(2).WireVersion, cluster[1].Peer(3).WireVersion));
-        Assert.Equal(("1 2 3", "1 2 3"), (Heard(cluster[1], 3), Heard(cluster[3], 1)));
+        Assert.Equal(("1 2 3", "1 2 3"), (NodesHeardByPeer(cluster[1], 3), NodesHeardByPeer(cluster[3], 1)));
         cluster[1].Links.OnSuspicion(cluster.Now, cluster[1]);
         cluster.Run(Second);
         Assert.All(cluster.Nodes, node => Assert.Equal(0, node.Links.Dropped(DropReason.Malformed)));
 
         cluster.Reconfigure(cluster[1], options => options with { ConfigurationDigest = 5 });
         cluster.Run(Second);
-        Assert.Equal("1 2", Reached(cluster[1]));
-        Assert.Single(cluster[1].Incompatibles);
+        Assert.Equal("1 2", ReachableNodes(cluster[1]));
+        Assert.Single(cluster[1].Incompatibilities);
 
         cluster.Reconfigure(cluster[1], options => options);
         cluster.Run(Second);
-        Assert.Equal("1 2 3", Reached(cluster[1]));
+        Assert.Equal("1 2 3", ReachableNodes(cluster[1]));
     }
 
     [Fact]
-    public void Everybody_tells_a_peer_of_wire_version_1_of_a_silence_in_its_own_words()
+    public void Suspicions_are_sent_to_a_wire_version_1_peer_in_the_version_1_format()
     {
         using var cluster = new TestCluster(4);
         cluster.Configure(cluster[3], options => options with { WireVersionMax = 1 });
         cluster.Settle();
         TestCluster.Kill(cluster[4]);
 
-        Assert.True(cluster.RunUntil(() => cluster.Nodes.Take(3).All(node => Reached(node) == "1 2 3"), Second));
+        Assert.True(cluster.RunUntil(() => cluster.Nodes.Take(3).All(node => ReachableNodes(node) == "1 2 3"), Second));
 
         Assert.All(cluster.Nodes, node => Assert.Equal(0, node.Links.Dropped(DropReason.Malformed)));
     }
 
     [Fact]
-    public void A_shorter_link_down_holds_from_now_on()
+    public void Shorter_link_down_timeout_takes_effect_without_a_restart()
     {
         using var cluster = new TestCluster(2).Settle();
         foreach (var node in cluster.Nodes) cluster.Reconfigure(node, options => options with { LinkDown = TimeSpan.FromMilliseconds(150) });
         cluster.Run(Second);
-        cluster.Drops = _ => true;
+        cluster.ShouldDrop = _ => true;
 
-        Assert.True(cluster.RunUntil(() => Reached(cluster[1]) == "1", TimeSpan.FromMilliseconds(250)));
+        Assert.True(cluster.RunUntil(() => ReachableNodes(cluster[1]) == "1", TimeSpan.FromMilliseconds(250)));
     }
 
-    private static TestCluster Three()
+    private static TestCluster StartNodesTwoToFour()
     {
         var cluster = new TestCluster(4);
         foreach (var number in new[] { 2, 3, 4 })
@@ -143,7 +143,7 @@ public sealed class ReconfigureTests
         }
 
         cluster.Run(2 * Second);
-        Assert.All(new[] { 2, 3, 4 }, number => Assert.Equal("2 3 4", Reached(cluster[number])));
+        Assert.All(new[] { 2, 3, 4 }, number => Assert.Equal("2 3 4", ReachableNodes(cluster[number])));
         foreach (var node in cluster.Nodes) node.Changes.Clear();
         return cluster;
     }
@@ -162,9 +162,9 @@ public sealed class ReconfigureTests
         Assert.All(cluster.Nodes.Skip(1), node => Assert.Equal(2, node.Received.Count));
     }
 
-    private static string Reached(TestNode node) => string.Join(' ', node.Table.Nodes(node.Links.Reachable));
+    private static string ReachableNodes(TestNode node) => string.Join(' ', node.Table.Nodes(node.Links.Reachable));
 
-    private static string Heard(TestNode node, int peer) => string.Join(' ', node.Table.Nodes(node.Peer(peer).Hears));
+    private static string NodesHeardByPeer(TestNode node, int peer) => string.Join(' ', node.Table.Nodes(node.Peer(peer).Hears));
 
     private static NodeTable Nodes(params ushort[] ids) => new(ids.Select(id => new NodeId(id)));
 }

@@ -8,7 +8,7 @@ public sealed class ReplayWindowTests
     [InlineData(4094UL)]
     [InlineData((1UL << 32) - 2)]
     [InlineData(ulong.MaxValue - 20_000)]
-    public void It_agrees_with_a_set_of_everything_seen(ulong start)
+    public void Replay_window_matches_a_reference_set_of_seen_counters(ulong start)
     {
         var window = new ReplayWindow();
         var seen = new HashSet<ulong>();
@@ -29,7 +29,7 @@ public sealed class ReplayWindowTests
     }
 
     [Fact]
-    public void Its_edge_is_4096_behind_the_highest()
+    public void Counter_4096_below_the_highest_is_stale()
     {
         var window = new ReplayWindow();
         window.Accept(10_000);

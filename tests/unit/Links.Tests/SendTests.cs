@@ -7,7 +7,7 @@ public sealed class SendTests
     private static readonly LinkId A = new(0), B = new(1);
 
     [Fact]
-    public void A_frame_reaches_every_target_once_and_whole()
+    public void Frame_reaches_every_target_once_and_intact()
     {
         using var cluster = new TestCluster(3).Settle();
         var frame = Bytes(1000);
@@ -22,7 +22,7 @@ public sealed class SendTests
     }
 
     [Fact]
-    public void A_token_reaches_its_target_alone()
+    public void Token_reaches_only_its_target()
     {
         using var cluster = new TestCluster(3).Settle();
 
@@ -35,7 +35,7 @@ public sealed class SendTests
     }
 
     [Fact]
-    public void Equal_frames_for_equal_targets_leave_in_one_call_with_equal_bytes_for_all()
+    public void Same_size_frames_are_sent_in_one_batch_with_identical_bytes_for_all_targets()
     {
         using var cluster = new TestCluster(4).Settle();
         cluster.Recording = [];
@@ -90,7 +90,7 @@ public sealed class SendTests
     }
 
     [Fact]
-    public void A_batch_never_exceeds_64_datagrams_or_65000_bytes()
+    public void Batch_never_exceeds_64_datagrams_or_65000_bytes()
     {
         using var cluster = new TestCluster(2).Settle();
         cluster[1].Transmits.Clear();
@@ -114,7 +114,7 @@ public sealed class SendTests
     [InlineData(1192)]
     [InlineData(2400)]
     [InlineData(65536)]
-    public void Every_size_travels_whole_also_over_the_smallest_path(int size)
+    public void Frames_of_any_size_arrive_intact_over_the_minimum_path_MTU(int size)
     {
         using var cluster = new TestCluster(3, TestCluster.Options() with { DatagramBytesMax = 1232 }).Settle();
         var frame = Bytes(size);
@@ -129,17 +129,17 @@ public sealed class SendTests
     }
 
     [Fact]
-    public void A_frame_beyond_the_largest_is_refused()
+    public void Frame_above_the_maximum_size_is_rejected()
     {
         using var cluster = new TestCluster(2).Settle();
         Assert.Throws<ArgumentException>(() => Send(cluster[1], cluster.Table.All, new byte[LinkLayer.FragmentedFrameBytesMax + 1]));
     }
 
     [Fact]
-    public void Only_the_target_with_the_narrow_path_gets_pieces()
+    public void Frame_is_fragmented_only_for_the_peer_with_a_small_path_MTU()
     {
         using var cluster = new TestCluster(3);
-        cluster.Drops = packet => packet.To == Three && packet.Bytes.Length > 1500;
+        cluster.ShouldDrop = packet => packet.To == Three && packet.Bytes.Length > 1500;
         cluster.Settle();
         cluster[1].Transmits.Clear();
         var frame = Bytes(4000);
@@ -153,7 +153,7 @@ public sealed class SendTests
     }
 
     [Fact]
-    public void With_lost_pieces_a_frame_comes_whole_or_not_at_all()
+    public void Fragmented_frame_arrives_intact_or_not_at_all_under_packet_loss()
     {
         using var cluster = new TestCluster(2, TestCluster.Options() with { DatagramBytesMax = 1232 }).Settle();
         cluster.Loss = 0.02;
@@ -170,27 +170,27 @@ public sealed class SendTests
     }
 
     [Fact]
-    public void Passive_uses_the_link_of_highest_priority_that_is_up()
+    public void Passive_policy_uses_the_highest_priority_link_that_is_up()
     {
-        using var cluster = EvidenceTests.Ring(2, 600, TestCluster.Options() with { LinkCount = 2, Priorities = [1, 5] });
+        using var cluster = FailureDetectionTests.CreateRingCluster(2, 600, TestCluster.Options() with { LinkCount = 2, Priorities = [1, 5] });
         Assert.Equal([B], LinksUsed(cluster, 10));
 
-        cluster.Drops = packet => packet.Link == B;
+        cluster.ShouldDrop = packet => packet.Link == B;
         cluster.Run(TimeSpan.FromSeconds(1));
         Assert.Equal([A], LinksUsed(cluster, 10));
         Assert.Equal(LinkState.Down, cluster[1].Peer(2).Links[1].State);
         Assert.Equal(PeerState.Reachable, cluster[1].Peer(2).State);
 
-        cluster.Drops = _ => false;
+        cluster.ShouldDrop = _ => false;
         cluster.Run(TimeSpan.FromSeconds(1));
         Assert.Equal([B], LinksUsed(cluster, 10));
     }
 
     [Fact]
-    public void A_link_that_works_one_way_only_carries_nothing_while_another_is_up()
+    public void One_way_link_is_not_used_while_another_link_is_up()
     {
-        using var cluster = EvidenceTests.Ring(2, 600, TestCluster.Options() with { LinkCount = 2 });
-        cluster.Drops = packet => packet.Link == A && packet.From == Two;
+        using var cluster = FailureDetectionTests.CreateRingCluster(2, 600, TestCluster.Options() with { LinkCount = 2 });
+        cluster.ShouldDrop = packet => packet.Link == A && packet.From == Two;
         cluster.Run(TimeSpan.FromSeconds(1));
 
         Assert.Equal([B], LinksUsed(cluster, 10));
@@ -200,9 +200,9 @@ public sealed class SendTests
     }
 
     [Fact]
-    public void Active_uses_every_link_and_each_link_delivers_once()
+    public void Active_policy_delivers_a_frame_once_per_link()
     {
-        using var cluster = EvidenceTests.Ring(2, 600, TestCluster.Options() with { LinkCount = 3, Policy = LinkPolicy.Active });
+        using var cluster = FailureDetectionTests.CreateRingCluster(2, 600, TestCluster.Options() with { LinkCount = 3, Policy = LinkPolicy.Active });
 
         Send(cluster[1], cluster.Table.All, Bytes(100));
         cluster.Run(TimeSpan.FromMilliseconds(5));
@@ -212,9 +212,9 @@ public sealed class SendTests
     }
 
     [Fact]
-    public void A_frame_in_pieces_over_all_links_is_put_together_from_any_of_them()
+    public void Active_policy_reassembles_a_frame_from_fragments_of_different_links()
     {
-        using var cluster = EvidenceTests.Ring(2, 600, TestCluster.Options() with { LinkCount = 2, Policy = LinkPolicy.Active, DatagramBytesMax = 1232 });
+        using var cluster = FailureDetectionTests.CreateRingCluster(2, 600, TestCluster.Options() with { LinkCount = 2, Policy = LinkPolicy.Active, DatagramBytesMax = 1232 });
         cluster.Loss = 0.2;
         for (var i = 0; i < 100; i++)
         {
@@ -226,9 +226,9 @@ public sealed class SendTests
     }
 
     [Fact]
-    public void Round_robin_takes_the_links_in_turn()
+    public void Round_robin_policy_alternates_between_links()
     {
-        using var cluster = EvidenceTests.Ring(3, 600, TestCluster.Options() with { LinkCount = 2, Policy = LinkPolicy.RoundRobin });
+        using var cluster = FailureDetectionTests.CreateRingCluster(3, 600, TestCluster.Options() with { LinkCount = 2, Policy = LinkPolicy.RoundRobin });
 
         var used = Enumerable.Range(0, 4).Select(_ => Assert.Single(LinksUsed(cluster, 1))).ToArray();
         cluster.Run(TimeSpan.FromMilliseconds(5));
@@ -271,7 +271,7 @@ public sealed class SendTests
     }
 
     [Fact]
-    public void A_new_key_under_an_old_id_and_a_ring_without_active_key_are_refused_or_open_nothing()
+    public void Invalid_key_sets_are_rejected_and_a_new_key_under_an_old_id_fails_authentication()
     {
         using var cluster = new TestCluster(2).Settle();
 
@@ -287,7 +287,7 @@ public sealed class SendTests
     }
 
     [Fact]
-    public void Machines_with_and_without_AES_instructions_understand_each_other()
+    public void Hosts_with_and_without_AES_instructions_interoperate()
     {
         using var cluster = new TestCluster(2, ciphers: new AesGcmSuite());
         cluster.Ciphers = new AesGcmSuite(LibCrypto.Instance, hasAesInstructions: false);

@@ -28,11 +28,11 @@ internal sealed class TestNode(TestCluster cluster, NodeId id) : ILinkEffects, I
 
     public List<(Instant At, NodeId Peer, LinkId Link, LinkState State)> LinkChanges { get; } = [];
 
-    public List<(NodeId Peer, NodeSet Row)> Rows { get; } = [];
+    public List<(NodeId Peer, NodeSet Row)> ConnectivityRows { get; } = [];
 
     public List<int> FrameLimits { get; } = [];
 
-    public List<(Instant At, NodeId Peer, string Mine, string Theirs)> Incompatibles { get; } = [];
+    public List<(Instant At, NodeId Peer, string Mine, string Theirs)> Incompatibilities { get; } = [];
 
     public List<(LinkId Link, NodeSet Targets, int Bytes, int SegmentBytes)> Transmits { get; } = [];
 
@@ -47,20 +47,20 @@ internal sealed class TestNode(TestCluster cluster, NodeId id) : ILinkEffects, I
     public void Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
     {
         Transmits.Add((link, targets, datagrams.Length, segmentBytes));
-        cluster.Carry(this, link, targets, datagrams, segmentBytes);
+        cluster.SendDatagrams(this, link, targets, datagrams, segmentBytes);
     }
 
     public void Receive(NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> frame) => Received.Add((cluster.Now, from, incarnation, frame.ToArray()));
 
     public void PeerChanged(NodeId peer, IncarnationId incarnation, PeerState state, PeerReason reason) => Changes.Add((cluster.Now, peer, incarnation, state, reason));
 
-    public void PeerRow(NodeId peer, IncarnationId incarnation, NodeSet hears) => Rows.Add((peer, hears));
+    public void PeerRow(NodeId peer, IncarnationId incarnation, NodeSet hears) => ConnectivityRows.Add((peer, hears));
 
     public void LinkChanged(NodeId peer, LinkId link, LinkState state) => LinkChanges.Add((cluster.Now, peer, link, state));
 
     public void FrameLimitChanged(int frameBytesMax) => FrameLimits.Add(frameBytesMax);
 
-    public void Incompatible(NodeId peer, string local, string remote) => Incompatibles.Add((cluster.Now, peer, local, remote));
+    public void Incompatible(NodeId peer, string local, string remote) => Incompatibilities.Add((cluster.Now, peer, local, remote));
 
     public PeerStatus Peer(int node) => Links.GetStatus(cluster.Now).Single(peer => peer.Node == new NodeId((ushort)node));
 }
@@ -72,7 +72,7 @@ internal sealed class TestCluster : VirtualTime<TestNode, Action>, IDisposable
 
     private readonly Random _random;
     private readonly LinkOptions _options;
-    private int _boots;
+    private int _incarnationCount;
 
     public TestCluster(int nodes, LinkOptions? options = null, ICipherSuite? ciphers = null, int seed = 1) : base(start: new Instant(1_000_000_000))
     {
@@ -90,7 +90,7 @@ internal sealed class TestCluster : VirtualTime<TestNode, Action>, IDisposable
     public ICipherSuite Ciphers { get; set; }
 
     /// <summary>A packet filter that returns true for each packet to drop.</summary>
-    public Func<Packet, bool> Drops { get; set; } = _ => false;
+    public Func<Packet, bool> ShouldDrop { get; set; } = _ => false;
 
     /// <summary>If not null, collects every packet that is sent, including dropped ones.</summary>
     public List<Packet>? Recording { get; set; }
@@ -98,7 +98,7 @@ internal sealed class TestCluster : VirtualTime<TestNode, Action>, IDisposable
     /// <summary>The fraction of packets that are lost at random, from 0 to 1.</summary>
     public double Loss { get; set; }
 
-    public long Carried { get; private set; }
+    public long PacketsSent { get; private set; }
 
     /// <summary>The time of the first "port unreachable" hint for each killed node.</summary>
     public Dictionary<NodeId, Instant> FirstHints { get; } = [];
@@ -177,7 +177,7 @@ internal sealed class TestCluster : VirtualTime<TestNode, Action>, IDisposable
         node.Links.Flush(node);
     }
 
-    public void Carry(TestNode from, LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
+    public void SendDatagrams(TestNode from, LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
     {
         foreach (var position in targets)
         {
@@ -185,10 +185,10 @@ internal sealed class TestCluster : VirtualTime<TestNode, Action>, IDisposable
             {
                 var bytes = datagrams[at..Math.Min(datagrams.Length, at + segmentBytes)].ToArray();
                 var packet = new Packet(from.Id, from.Table[position], link, bytes);
-                Carried++;
+                PacketsSent++;
                 Recording?.Add(packet);
-                if (Drops(packet) || (Loss > 0 && _random.NextDouble() < Loss)) continue;
-                Schedule(Delay, () => Arrive(packet));
+                if (ShouldDrop(packet) || (Loss > 0 && _random.NextDouble() < Loss)) continue;
+                Schedule(Delay, () => DeliverPacket(packet));
             }
         }
     }
@@ -202,20 +202,20 @@ internal sealed class TestCluster : VirtualTime<TestNode, Action>, IDisposable
 
     private void Create(TestNode node, LinkOptions options)
     {
-        var boot = new IncarnationId((ulong)_random.NextInt64(), (ulong)++_boots << 32 | node.Id.Value);
+        var incarnation = new IncarnationId((ulong)_random.NextInt64(), (ulong)++_incarnationCount << 32 | node.Id.Value);
         node.Table = options.Nodes;
-        node.Links = new LinkLayer(options with { Self = node.Id }, boot, Ciphers, new Random(_random.Next()));
+        node.Links = new LinkLayer(options with { Self = node.Id }, incarnation, Ciphers, new Random(_random.Next()));
     }
 
-    private void Arrive(Packet packet)
+    private void DeliverPacket(Packet packet)
     {
         var node = this[packet.To.Value];
         if (node.IsFrozen) return;
         if (node.IsRunning) Inject(packet);
-        else if (!Drops(packet with { From = packet.To, To = packet.From })) Schedule(Delay, () => Hint(packet.From, packet.To));
+        else if (!ShouldDrop(packet with { From = packet.To, To = packet.From })) Schedule(Delay, () => SendPortUnreachable(packet.From, packet.To));
     }
 
-    private void Hint(NodeId to, NodeId gone)
+    private void SendPortUnreachable(NodeId to, NodeId gone)
     {
         var node = this[to.Value];
         if (!node.IsRunning) return;

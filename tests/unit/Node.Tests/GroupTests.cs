@@ -10,9 +10,9 @@ public sealed class GroupTests
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     [Fact]
-    public void Joins_messages_and_leaves_come_in_one_order_at_all_nodes()
+    public void Joins_messages_and_leaves_are_delivered_in_the_same_order_on_all_member_nodes()
     {
-        var cluster = Formed(3);
+        var cluster = CreateFormedCluster(3);
         var first = cluster.Nodes[0].Join(1, "chat");
         var second = cluster.Nodes[1].Join(1, "chat");
         cluster.Run(Second);
@@ -31,9 +31,9 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public void A_node_without_a_member_sees_the_changes_and_no_message()
+    public void Node_without_a_group_member_sees_membership_changes_but_no_messages()
     {
-        var cluster = Formed(3);
+        var cluster = CreateFormedCluster(3);
         cluster.Nodes[0].Send(cluster.Nodes[0].Join(1, "chat"), "hello"u8);
         cluster.Run(Second);
 
@@ -45,7 +45,7 @@ public sealed class GroupTests
     [Fact]
     public void A_message_sent_right_after_the_join_is_delivered()
     {
-        var cluster = Formed(2);
+        var cluster = CreateFormedCluster(2);
         var slot = cluster.Nodes[1].Join(9, "chat");
         var sent = cluster.Nodes[1].Send(slot, "first"u8);
         cluster.Run(Second);
@@ -55,9 +55,9 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public void Members_of_a_silent_node_leave_with_the_view_that_misses_it()
+    public void Members_on_an_unresponsive_node_are_removed_with_a_NodeDown_event()
     {
-        var cluster = Formed(3);
+        var cluster = CreateFormedCluster(3);
         foreach (var node in cluster.Nodes) node.Join(1, "chat");
         cluster.Run(Second);
         cluster.Nodes[2].IsUp = false;
@@ -68,18 +68,18 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public void Members_of_both_sides_of_a_split_meet_again()
+    public void Group_members_are_merged_after_a_partition_heals()
     {
-        var cluster = Formed(4);
+        var cluster = CreateFormedCluster(4);
         foreach (var node in cluster.Nodes) node.Join(1, "chat");
         cluster.Run(Second);
-        Split(cluster, 2);
+        Partition(cluster, 2);
         cluster.Run(3 * Second);
         cluster.Nodes[3].Join(2, "chat");
         cluster.Run(Second);
         Assert.Equal("chat: NodeDown +() -(3.1 4.1) = (1.1 2.1)", cluster.Nodes[0].GroupLog[^1]);
 
-        cluster.Cuts.Clear();
+        cluster.BlockedPairs.Clear();
         cluster.Run(3 * Second);
 
         Assert.Equal("chat: NodeUp +(3.1 4.1 4.2) -() = (1.1 2.1 3.1 4.1 4.2)", cluster.Nodes[0].GroupLog[^1]);
@@ -87,9 +87,9 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public void A_session_that_ends_leaves_all_its_groups_as_a_process_that_died()
+    public void Ended_session_leaves_all_its_groups_with_ProcessDown()
     {
-        var cluster = Formed(2);
+        var cluster = CreateFormedCluster(2);
         cluster.Nodes[0].Join(1, "a");
         cluster.Nodes[0].Join(1, "b");
         cluster.Nodes[0].Join(2, "b");
@@ -101,9 +101,9 @@ public sealed class GroupTests
     }
 
     [Fact]
-    public void A_message_of_sixteen_mebibytes_arrives_whole()
+    public void Message_of_16_MiB_is_delivered_intact_and_a_larger_one_is_rejected()
     {
-        var cluster = Formed(2);
+        var cluster = CreateFormedCluster(2);
         var slot = cluster.Nodes[0].Join(1, "bulk");
         cluster.Nodes[1].Join(1, "bulk");
         cluster.Run(Second);
@@ -118,7 +118,7 @@ public sealed class GroupTests
         Assert.Equal("bulk: 1.1 says ".Length + text.Length, cluster.Nodes[1].GroupLog[^1].Length);
     }
 
-    private static TestCluster Formed(int nodes)
+    private static TestCluster CreateFormedCluster(int nodes)
     {
         var cluster = new TestCluster(nodes);
         cluster.Form();
@@ -126,14 +126,14 @@ public sealed class GroupTests
     }
 
     /// <summary>Partitions the cluster into the given number of lowest nodes and the remaining nodes.</summary>
-    private static void Split(TestCluster cluster, int first)
+    private static void Partition(TestCluster cluster, int first)
     {
         for (var left = 0; left < first; left++)
         {
             for (var right = first; right < cluster.Nodes.Count; right++)
             {
-                cluster.Cuts.Add((left, right));
-                cluster.Cuts.Add((right, left));
+                cluster.BlockedPairs.Add((left, right));
+                cluster.BlockedPairs.Add((right, left));
             }
         }
     }

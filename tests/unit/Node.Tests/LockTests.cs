@@ -7,7 +7,7 @@ namespace Membership.Node.Tests;
 public sealed class LockTests
 {
     [Fact]
-    public void A_node_that_slept_beyond_its_lease_has_lost_the_locks_of_its_programs_before_it_gets_a_new_one()
+    public void Node_paused_until_its_lease_expires_cannot_extend_the_locks_of_its_clients()
     {
         var cluster = new TestCluster(3);
         cluster.Form();

@@ -15,39 +15,39 @@ public sealed class ReconfigureTests
     [InlineData(0, true)]
     [InlineData(3, false)]
     [InlineData(300, true)]
-    public void A_lower_node_is_added_at_different_times_and_joins_without_a_lost_message(int gapMs, bool isEarly)
+    public void Lower_node_id_added_on_each_member_at_a_different_time_joins_without_message_loss(int gapMs, bool startsBeforeReconfiguration)
     {
-        var cluster = new Machines(Old);
+        var cluster = new ReconfigurableCluster(Old);
         cluster.Form(2, 3, 4);
-        if (isEarly) cluster.Start(1, New);
+        if (startsBeforeReconfiguration) cluster.Start(1, New);
         foreach (var number in new[] { 4, 2, 3 })
         {
-            cluster.Load(TimeSpan.FromMilliseconds(gapMs), 2, 3, 4);
+            cluster.GenerateLoad(TimeSpan.FromMilliseconds(gapMs), 2, 3, 4);
             cluster[number].Reconfigure(New);
         }
 
-        cluster.Load(TimeSpan.FromMilliseconds(10), 2, 3, 4);
-        if (!isEarly) cluster.Start(1, New);
-        Assert.True(cluster.RunUntil(() => cluster.Nodes.All(machine => machine.Core.View?.Members.Count == 4), 3 * Second));
-        cluster.Load(TimeSpan.FromMilliseconds(10), 2, 3, 4);
+        cluster.GenerateLoad(TimeSpan.FromMilliseconds(10), 2, 3, 4);
+        if (!startsBeforeReconfiguration) cluster.Start(1, New);
+        Assert.True(cluster.RunUntil(() => cluster.Nodes.All(host => host.Core.View?.Members.Count == 4), 3 * Second));
+        cluster.GenerateLoad(TimeSpan.FromMilliseconds(10), 2, 3, 4);
         cluster.Run(Second);
 
-        Assert.Single(cluster.Nodes.Select(machine => machine.Core.View!.Id).Distinct());
+        Assert.Single(cluster.Nodes.Select(host => host.Core.View!.Id).Distinct());
         AssertNothingIsLost(cluster, 2, 3, 4);
         Assert.All(new[] { 2, 3, 4 }, number => Assert.Equal(new NodeId(1), Assert.Single(cluster[number].Views.SelectMany(view => view.Joined)).Node));
     }
 
     [Fact]
-    public void No_distance_between_the_members_changes_parts_them()
+    public void Members_stay_in_one_view_whatever_the_delay_between_their_reconfigurations()
     {
         for (var gap = TimeSpan.Zero; gap < TimeSpan.FromMilliseconds(4); gap += TimeSpan.FromMicroseconds(70))
         {
-            var cluster = new Machines(Old);
+            var cluster = new ReconfigurableCluster(Old);
             cluster.Form(2, 3, 4);
             foreach (var number in new[] { 3, 4, 2 })
             {
                 cluster[number].Reconfigure(New);
-                cluster.Load(TimeSpan.Zero, 2, 3, 4);
+                cluster.GenerateLoad(TimeSpan.Zero, 2, 3, 4);
                 cluster.Run(gap);
             }
 
@@ -59,18 +59,18 @@ public sealed class ReconfigureTests
     }
 
     [Fact]
-    public void A_node_that_has_left_is_taken_out_and_who_never_hears_of_it_stays()
+    public void Removing_a_departed_node_keeps_a_member_with_the_old_configuration_in_the_ring()
     {
-        var cluster = new Machines(New);
+        var cluster = new ReconfigurableCluster(New);
         cluster.Form(1, 2, 3, 4);
         cluster[1].Leave();
         cluster.Run(Second);
-        foreach (var machine in cluster.Nodes) machine.Views.Clear();
+        foreach (var host in cluster.Nodes) host.Views.Clear();
 
         foreach (var number in new[] { 4, 2 })
         {
             cluster[number].Reconfigure(Old);
-            cluster.Load(TimeSpan.FromMilliseconds(3), 2, 3, 4);
+            cluster.GenerateLoad(TimeSpan.FromMilliseconds(3), 2, 3, 4);
         }
 
         cluster.Run(10 * Second);
@@ -81,15 +81,15 @@ public sealed class ReconfigureTests
     }
 
     [Fact]
-    public void A_member_that_never_hears_of_a_new_node_stays_in_the_ring()
+    public void Member_that_is_never_configured_with_a_new_node_stays_in_the_ring()
     {
-        var cluster = new Machines(Old);
+        var cluster = new ReconfigurableCluster(Old);
         cluster.Form(2, 3, 4);
         cluster.Start(1, New);
         foreach (var number in new[] { 2, 3 }) cluster[number].Reconfigure(New);
 
         cluster.Run(20 * Second);
-        cluster.Load(TimeSpan.FromMilliseconds(3), 2, 3, 4);
+        cluster.GenerateLoad(TimeSpan.FromMilliseconds(3), 2, 3, 4);
         cluster.Run(Second);
 
         AssertNothingIsLost(cluster, 2, 3, 4);
@@ -97,9 +97,9 @@ public sealed class ReconfigureTests
     }
 
     [Fact]
-    public void While_a_reconfiguration_waits_status_uses_the_positions_of_the_new_configuration()
+    public void Status_uses_the_new_node_positions_while_a_reconfiguration_is_pending()
     {
-        var cluster = new Machines(New);
+        var cluster = new ReconfigurableCluster(New);
         cluster.Form(1, 2, 3, 4);
         var node = cluster[2].Core;
         var reachable = node.Reachable;
@@ -111,22 +111,22 @@ public sealed class ReconfigureTests
         Assert.All(node.DescribePeers(cluster.Now), static peer => Assert.Equal(peer.Hears & Old.All, peer.Hears));
     }
 
-    private static void AssertNothingIsLost(Machines cluster, params int[] numbers)
+    private static void AssertNothingIsLost(ReconfigurableCluster cluster, params int[] numbers)
     {
         Assert.All(numbers, number => Assert.Equal(cluster.Sent, cluster[number].Delivered.Count));
         Assert.All(numbers, number => Assert.Equal(cluster[numbers[0]].Delivered, cluster[number].Delivered));
         Assert.All(numbers, number => Assert.Empty(cluster[number].Views.SelectMany(view => view.Left)));
-        Assert.All(numbers, number => Assert.DoesNotContain(cluster[number].Facts, fact => fact is NodeLogEvent.Ring { Event: TotemLogEvent.HeldOut or TotemLogEvent.Malformed } or NodeLogEvent.Incompatible));
+        Assert.All(numbers, number => Assert.DoesNotContain(cluster[number].LogEvents, logEvent => logEvent is NodeLogEvent.Ring { Event: TotemLogEvent.HeldOut or TotemLogEvent.Malformed } or NodeLogEvent.Incompatible));
     }
 
     private static NodeTable TableOf(params ushort[] ids) => new(ids.Select(id => new NodeId(id)));
 
     /// <summary>A cluster of four nodes, each with its own node table.</summary>
-    private sealed class Machines : IdealCluster<Machine>
+    private sealed class ReconfigurableCluster : IdealCluster<ReconfigurableHost>
     {
-        private static readonly TimeSpan Half = TimeSpan.FromMicroseconds(500);
+        private static readonly TimeSpan SendInterval = TimeSpan.FromMicroseconds(500);
 
-        public Machines(NodeTable table) : base(New.Count) => Nodes.AddRange(New.Nodes(New.All).Select(node => new Machine(this, node, table)));
+        public ReconfigurableCluster(NodeTable table) : base(New.Count) => Nodes.AddRange(New.Nodes(New.All).Select(node => new ReconfigurableHost(this, node, table)));
 
         public int Sent { get; private set; }
 
@@ -141,25 +141,25 @@ public sealed class ReconfigureTests
         }
 
         /// <summary>Sends one message from each of the given nodes every 0.5 ms for the given time, and at least once.</summary>
-        public void Load(TimeSpan time, params int[] numbers)
+        public void GenerateLoad(TimeSpan time, params int[] numbers)
         {
             var end = Now + time;
             do
             {
                 foreach (var number in numbers) this[number].Submit(++Sent);
-                Run(time < Half ? time : Half);
+                Run(time < SendInterval ? time : SendInterval);
             }
             while (Now < end);
         }
     }
 
-    private sealed class Machine(Machines machines, NodeId id, NodeTable table) : IdealHost(machines, id, table), INodeObserver
+    private sealed class ReconfigurableHost(ReconfigurableCluster cluster, NodeId id, NodeTable table) : IdealHost(cluster, id, table), INodeObserver
     {
         public List<View> Views { get; } = [];
 
         public List<int> Delivered { get; } = [];
 
-        public List<NodeLogEvent> Facts { get; } = [];
+        public List<NodeLogEvent> LogEvents { get; } = [];
 
         private LinkOptions Links => new() { ClusterName = "test", Nodes = Table, Self = Id, Keys = [new ClusterKey(1, true, new byte[32])], ConfigurationDigest = (ulong)Table.Count };
 
@@ -187,7 +187,7 @@ public sealed class ReconfigureTests
 
         public void InstallView(View view) => Views.Add(view);
 
-        public void LogEvent(NodeLogEvent nodeEvent) => Facts.Add(nodeEvent);
+        public void LogEvent(NodeLogEvent nodeEvent) => LogEvents.Add(nodeEvent);
 
         public override void Left() => IsUp = false;
 

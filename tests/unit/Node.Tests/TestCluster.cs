@@ -38,7 +38,7 @@ internal sealed class TestHost : IdealHost, INodeObserver
 
     public List<View> Views { get; } = [];
 
-    public List<NodeLogEvent> Facts { get; } = [];
+    public List<NodeLogEvent> LogEvents { get; } = [];
 
     public long Delivered { get; private set; }
 
@@ -70,22 +70,22 @@ internal sealed class TestHost : IdealHost, INodeObserver
     void INodeObserver.GroupChanged(GroupChange change)
     {
         if (!IsRecording) return;
-        GroupLog.Add($"{change.Group}: {change.Reason} +({Text(change.Joined)}) -({Text(change.Left)}) = ({Text(change.Members)})");
+        GroupLog.Add($"{change.Group}: {change.Reason} +({FormatMembers(change.Joined)}) -({FormatMembers(change.Left)}) = ({FormatMembers(change.Members)})");
     }
 
     void INodeObserver.GroupMessage(in GroupDelivery message, ReadOnlySpan<byte> payload)
     {
         GroupMessages++;
-        if (IsRecording) GroupLog.Add($"{message.Group}: {Text([message.Sender])} says {Encoding.UTF8.GetString(payload)}");
+        if (IsRecording) GroupLog.Add($"{message.Group}: {FormatMembers([message.Sender])} says {Encoding.UTF8.GetString(payload)}");
     }
 
     void INodeObserver.GroupDropped(ulong counter) => GroupLog.Add($"dropped {counter}");
 
-    private static string Text(IEnumerable<GroupMember> members) => string.Join(' ', members.Select(member => $"{member.Node}.{member.Session}"));
+    private static string FormatMembers(IEnumerable<GroupMember> members) => string.Join(' ', members.Select(member => $"{member.Node}.{member.Session}"));
 
     public void InstallView(View view) => Views.Add(view);
 
     public override void DiscardReceived() => Discards++;
 
-    public void LogEvent(NodeLogEvent nodeEvent) => Facts.Add(nodeEvent);
+    public void LogEvent(NodeLogEvent nodeEvent) => LogEvents.Add(nodeEvent);
 }

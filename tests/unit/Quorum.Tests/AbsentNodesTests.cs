@@ -5,201 +5,201 @@ namespace Membership.Quorum.Tests;
 /// <summary>Tests what a partition remembers about absent nodes that could have been quorate on their own since it last saw them.</summary>
 public sealed class AbsentNodesTests
 {
-    private static readonly QuorumOptions TwoNode = Of(1, 2) with { Mode = QuorumMode.TwoNode };
-    private static readonly QuorumOptions Witnessed = Of(1, 2) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1, WitnessName = "witness" };
+    private static readonly QuorumOptions TwoNode = CreateOptions(1, 2) with { Mode = QuorumMode.TwoNode };
+    private static readonly QuorumOptions Witnessed = CreateOptions(1, 2) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1, WitnessName = "witness" };
 
     [Fact]
-    public void Who_was_cut_off_in_mode_two_node_is_not_forgotten_when_the_others_leave_that_mode()
+    public void Node_partitioned_in_two_node_mode_is_remembered_after_the_others_leave_that_mode()
     {
-        var world = LeftWhileCut();
-        Assert.True(State(world, 2).IsQuorate);
-        Assert.All([1, 3], node => Assert.Equal((true, "2", null), (State(world, node).IsQuorate, Alone(world, node), State(world, node).Lease)));
+        var simulation = LeaveTwoNodeModeWhilePartitioned();
+        Assert.True(State(simulation, 2).IsQuorate);
+        Assert.All([1, 3], node => Assert.Equal((true, "2", null), (State(simulation, node).IsQuorate, NodesQuorateAlone(simulation, node), State(simulation, node).Lease)));
 
         // The absent node is recorded on the members' disks, and any node that joins them learns of it.
-        world.Stop(world.Nodes[0], losesDisk: false);
-        world.Start(world.Nodes[0]);
-        world.Views([1, 3], [2]);
-        Assert.Equal("2", Alone(world, 1));
-        world.Stop(world.Nodes[2], losesDisk: true);
-        world.Start(world.Nodes[2]);
-        world.Views([1], [2], [3]);
-        world.Views([1, 3], [2]);
-        Assert.Equal("2", Alone(world, 3));
+        simulation.Stop(simulation.Nodes[0], losesDisk: false);
+        simulation.Start(simulation.Nodes[0]);
+        simulation.FormViews([1, 3], [2]);
+        Assert.Equal("2", NodesQuorateAlone(simulation, 1));
+        simulation.Stop(simulation.Nodes[2], losesDisk: true);
+        simulation.Start(simulation.Nodes[2]);
+        simulation.FormViews([1], [2], [3]);
+        simulation.FormViews([1, 3], [2]);
+        Assert.Equal("2", NodesQuorateAlone(simulation, 3));
     }
 
     [Fact]
-    public void It_is_forgotten_when_it_has_the_newer_terms_on_its_disk()
+    public void Absent_node_is_forgotten_once_it_has_persisted_the_new_voting_configuration()
     {
-        var world = LeftWhileCut();
-        world.Nodes[1].Read(Of(1, 2, 3) with { Self = new(2) });
-        world.Views([1, 2, 3]);
-        Assert.Equal("", Alone(world, 1));
-        Assert.NotNull(State(world, 1).Lease);
+        var simulation = LeaveTwoNodeModeWhilePartitioned();
+        simulation.Nodes[1].ReloadFile(CreateOptions(1, 2, 3) with { Self = new(2) });
+        simulation.FormViews([1, 2, 3]);
+        Assert.Equal("", NodesQuorateAlone(simulation, 1));
+        Assert.NotNull(State(simulation, 1).Lease);
 
-        world.Views([1, 3], [2]);
-        Assert.Equal((true, ""), (State(world, 1).IsQuorate, Alone(world, 1)));
-        Assert.NotNull(State(world, 1).Lease);
-        Assert.False(State(world, 2).IsQuorate);
+        simulation.FormViews([1, 3], [2]);
+        Assert.Equal((true, ""), (State(simulation, 1).IsQuorate, NodesQuorateAlone(simulation, 1)));
+        Assert.NotNull(State(simulation, 1).Lease);
+        Assert.False(State(simulation, 2).IsQuorate);
     }
 
     [Fact]
-    public void It_is_remembered_when_it_has_seen_the_others_and_not_written_the_newer_terms_down()
+    public void Absent_node_is_remembered_if_it_rejoined_without_persisting_the_new_configuration()
     {
-        var world = LeftWhileCut();
-        world.Split([[.. world.Nodes]]);
-        foreach (var node in world.Nodes) node.Install();
-        while (world.Nodes.Any(static node => node.Order() | node.Deliver()))
+        var simulation = LeaveTwoNodeModeWhilePartitioned();
+        simulation.Split([[.. simulation.Nodes]]);
+        foreach (var node in simulation.Nodes) node.Install();
+        while (simulation.Nodes.Any(static node => node.OrderNext() | node.Deliver()))
         {
             // Nodes 1 and 3 complete their disk writes, but node 2 does not.
-            while (world.Nodes[0].EndWrite() | world.Nodes[2].EndWrite()) { }
+            while (simulation.Nodes[0].CompleteWrite() | simulation.Nodes[2].CompleteWrite()) { }
         }
 
-        Assert.True(State(world, 1).IsQuorate);
-        world.Stop(world.Nodes[1], losesDisk: false);
-        world.Start(world.Nodes[1]);
-        world.Views([1, 3], [2]);
-        Assert.Equal((true, "2"), (State(world, 2).IsQuorate, Alone(world, 1)));
+        Assert.True(State(simulation, 1).IsQuorate);
+        simulation.Stop(simulation.Nodes[1], losesDisk: false);
+        simulation.Start(simulation.Nodes[1]);
+        simulation.FormViews([1, 3], [2]);
+        Assert.Equal((true, "2"), (State(simulation, 2).IsQuorate, NodesQuorateAlone(simulation, 1)));
     }
 
     [Fact]
-    public void An_operator_who_vouches_that_it_is_down_ends_that()
+    public void Absent_node_is_forgotten_only_when_it_is_confirmed_permanently_down()
     {
-        var world = LeftWhileCut();
-        world.Stop(world.Nodes[1], losesDisk: false);
-        world.Nodes[0].Core!.OnConfirmedDown([new(2)], [], world.Nodes[0]);   // a non-permanent confirmation, which ends if node 2 is powered on in the other partition
-        world.Quiesce();
-        Assert.All([1, 3], node => Assert.Equal("2", Alone(world, node)));
+        var simulation = LeaveTwoNodeModeWhilePartitioned();
+        simulation.Stop(simulation.Nodes[1], losesDisk: false);
+        simulation.Nodes[0].Core!.OnConfirmedDown([new(2)], [], simulation.Nodes[0]);   // a non-permanent confirmation, which ends if node 2 is powered on in the other partition
+        simulation.Quiesce();
+        Assert.All([1, 3], node => Assert.Equal("2", NodesQuorateAlone(simulation, node)));
 
-        world.Nodes[0].Core!.OnConfirmedDown([new(2)], [new(2)], world.Nodes[0]);
-        world.Quiesce();
+        simulation.Nodes[0].Core!.OnConfirmedDown([new(2)], [new(2)], simulation.Nodes[0]);
+        simulation.Quiesce();
 
-        Assert.All([1, 3], node => Assert.Equal("", Alone(world, node)));
-        Assert.NotNull(State(world, 1).Lease);
+        Assert.All([1, 3], node => Assert.Equal("", NodesQuorateAlone(simulation, node)));
+        Assert.NotNull(State(simulation, 1).Lease);
     }
 
     [Fact]
-    public void A_primary_view_that_shares_only_the_witness_with_the_one_before_knows_whom_it_has_not_met()
+    public void Primary_view_that_shares_only_the_witness_with_its_predecessor_lists_unaccounted_nodes()
     {
-        var world = Pair();
-        world.Stop(world.Nodes[1], losesDisk: false);
-        world.Views([1]);
-        world.Grant(1, 2, elsewhere: 0);
-        Assert.Equal("", Unmet(world, 1));   // an ordinary node failure leaves no node unaccounted for
+        var simulation = CreateWitnessedPair();
+        simulation.Stop(simulation.Nodes[1], losesDisk: false);
+        simulation.FormViews([1]);
+        simulation.GrantWitnessVotes(1, 2, lastGrantElsewhere: 0);
+        Assert.Equal("", UnaccountedNodes(simulation, 1));   // an ordinary node failure leaves no node unaccounted for
 
-        world.Stop(world.Nodes[0], losesDisk: false);
-        world.Start(world.Nodes[1]);
-        world.Views([2]);
-        world.Grant(2, 3, elsewhere: 2);
-        Assert.Equal((true, "1"), (State(world, 2).IsQuorate, Unmet(world, 2)));
+        simulation.Stop(simulation.Nodes[0], losesDisk: false);
+        simulation.Start(simulation.Nodes[1]);
+        simulation.FormViews([2]);
+        simulation.GrantWitnessVotes(2, 3, lastGrantElsewhere: 2);
+        Assert.Equal((true, "1"), (State(simulation, 2).IsQuorate, UnaccountedNodes(simulation, 2)));
 
         // Node 2 still knows this after a restart, although the witness reports no newer grant elsewhere.
-        world.Stop(world.Nodes[1], losesDisk: false);
-        world.Start(world.Nodes[1]);
-        world.Views([2]);
-        world.Grant(2, 4, elsewhere: 2);
-        Assert.Equal((true, "1"), (State(world, 2).IsQuorate, Unmet(world, 2)));
+        simulation.Stop(simulation.Nodes[1], losesDisk: false);
+        simulation.Start(simulation.Nodes[1]);
+        simulation.FormViews([2]);
+        simulation.GrantWitnessVotes(2, 4, lastGrantElsewhere: 2);
+        Assert.Equal((true, "1"), (State(simulation, 2).IsQuorate, UnaccountedNodes(simulation, 2)));
 
-        world.Start(world.Nodes[0]);
-        world.Views([1, 2]);
-        Assert.Equal("", Unmet(world, 2));
-        world.Views([1], [2]);
-        world.Grant(1, 5, elsewhere: 4);
-        Assert.Equal((true, ""), (State(world, 1).IsQuorate, Unmet(world, 1)));   // node 1 has shared a view with node 2 since that grant
+        simulation.Start(simulation.Nodes[0]);
+        simulation.FormViews([1, 2]);
+        Assert.Equal("", UnaccountedNodes(simulation, 2));
+        simulation.FormViews([1], [2]);
+        simulation.GrantWitnessVotes(1, 5, lastGrantElsewhere: 4);
+        Assert.Equal((true, ""), (State(simulation, 1).IsQuorate, UnaccountedNodes(simulation, 1)));   // node 1 has shared a view with node 2 since that grant
     }
 
     [Fact]
-    public void Where_the_witness_does_not_know_an_absent_node_is_not_met_until_an_operator_vouches_for_it()
+    public void Without_witness_grant_history_an_absent_node_is_unaccounted_for_until_confirmed_down()
     {
-        var world = Pair();
-        world.Stop(world.Nodes[1], losesDisk: false);
-        world.Views([1]);
-        world.Grant(1, 2);
-        Assert.Equal((true, "2"), (State(world, 1).IsQuorate, Unmet(world, 1)));
+        var simulation = CreateWitnessedPair();
+        simulation.Stop(simulation.Nodes[1], losesDisk: false);
+        simulation.FormViews([1]);
+        simulation.GrantWitnessVotes(1, 2);
+        Assert.Equal((true, "2"), (State(simulation, 1).IsQuorate, UnaccountedNodes(simulation, 1)));
 
-        world.Nodes[0].Core!.OnConfirmedDown([new(2)], [], world.Nodes[0]);
-        world.Quiesce();
-        Assert.Equal("", Unmet(world, 1));
+        simulation.Nodes[0].Core!.OnConfirmedDown([new(2)], [], simulation.Nodes[0]);
+        simulation.Quiesce();
+        Assert.Equal("", UnaccountedNodes(simulation, 1));
     }
 
     [Fact]
-    public void A_cluster_that_began_anew_numbers_its_terms_behind_those_that_the_witness_has_seen()
+    public void Recreated_cluster_raises_its_voting_number_above_the_one_that_the_witness_has_seen()
     {
-        const ulong Seen = 5UL << VotingConfiguration.GrantNumberShift;
-        var world = Pair();
+        const ulong WitnessVotingNumber = 5UL << VotingConfiguration.GrantNumberShift;
+        var simulation = CreateWitnessedPair();
 
-        world.Nodes[0].Core!.OnWitnessVotingNumber(Seen, world.Nodes[0]);
-        world.Quiesce();
+        simulation.Nodes[0].Core!.OnWitnessVotingNumber(WitnessVotingNumber, simulation.Nodes[0]);
+        simulation.Quiesce();
 
-        Assert.All(world.Nodes, node => Assert.True(node.Durable!.Voting.Number > Seen, $"{node.Durable.Voting.Number}"));   // the witness refuses partitions with a lower number
+        Assert.All(simulation.Nodes, node => Assert.True(node.Durable!.Voting.Number > WitnessVotingNumber, $"{node.Durable.Voting.Number}"));   // the witness refuses partitions with a lower number
     }
 
     /// <summary>Both nodes lose power, and one of them comes back first.</summary>
     [Fact]
-    public void After_an_ordinary_power_cut_nobody_is_missed()
+    public void No_node_is_unaccounted_for_after_a_power_failure_of_the_whole_cluster()
     {
-        var world = Pair();
-        foreach (var node in world.Nodes) world.Stop(node, losesDisk: false);
-        world.Start(world.Nodes[1]);
-        world.Views([2]);
-        world.Grant(2, 2, elsewhere: 0);
-        Assert.Equal((true, ""), (State(world, 2).IsQuorate, Unmet(world, 2)));
+        var simulation = CreateWitnessedPair();
+        foreach (var node in simulation.Nodes) simulation.Stop(node, losesDisk: false);
+        simulation.Start(simulation.Nodes[1]);
+        simulation.FormViews([2]);
+        simulation.GrantWitnessVotes(2, 2, lastGrantElsewhere: 0);
+        Assert.Equal((true, ""), (State(simulation, 2).IsQuorate, UnaccountedNodes(simulation, 2)));
     }
 
     [Fact]
-    public void A_grant_ends_by_the_clock_of_the_node_whoever_has_to_renew_it()
+    public void Witness_grant_expires_by_the_nodes_own_clock_unless_it_is_renewed()
     {
-        var world = Pair();
-        world.Views([1], [2]);
-        var node = world.Nodes[0];
-        var answer = new WitnessResponse(node.Log!.Id, true, 2, "chosen") { Until = world.Now + TimeSpan.FromSeconds(70) };
-        node.Core!.OnWitness(world.Now, answer, node);
-        world.Quiesce();   // 60 s
-        Assert.Equal((true, answer.Until), (node.Core.State.IsQuorate, node.Core.WitnessVotesExpireAt));
+        var simulation = CreateWitnessedPair();
+        simulation.FormViews([1], [2]);
+        var node = simulation.Nodes[0];
+        var response = new WitnessResponse(node.Log!.Id, true, 2, "chosen") { Until = simulation.Now + TimeSpan.FromSeconds(70) };
+        node.Core!.OnWitness(simulation.Now, response, node);
+        simulation.Quiesce();   // 60 s
+        Assert.Equal((true, response.Until), (node.Core.State.IsQuorate, node.Core.WitnessVotesExpireAt));
 
-        node.Core.OnWitness(world.Now, answer with { Until = world.Now + TimeSpan.FromSeconds(70) }, node);
-        world.Quiesce();
+        node.Core.OnWitness(simulation.Now, response with { Until = simulation.Now + TimeSpan.FromSeconds(70) }, node);
+        simulation.Quiesce();
         Assert.True(node.Core.State.IsQuorate);
         Assert.Equal(node.Core.WitnessVotesExpireAt, node.Core.NextDeadline);
 
-        node.Core.OnRingConfirmed(node.Log.Id, world.Now + TimeSpan.FromSeconds(9));
+        node.Core.OnRingConfirmed(node.Log.Id, simulation.Now + TimeSpan.FromSeconds(9));
         Assert.Equal(node.Core.WitnessVotesExpireAt, node.Core.State.Lease!.QuorateUntil);   // no lease outlives the grant
 
-        world.Quiesce();
+        simulation.Quiesce();
         Assert.False(node.Core.State.IsQuorate);
     }
 
     /// <summary>Partitions a cluster in two-node mode. In one partition, an administrator then adds a third node and changes the quorum mode.</summary>
-    private static HistoryWorld LeftWhileCut()
+    private static QuorumSimulation LeaveTwoNodeModeWhilePartitioned()
     {
-        var files = new[] { TwoNode, TwoNode, TwoNode, Of(1, 2, 3) };
-        var world = new HistoryWorld(1, 3, node => files[node.Value] with { Self = node }) { ChecksUniqueness = false };
-        world.Start(world.Nodes[0]);
-        world.Start(world.Nodes[1]);
-        world.Views([1, 2]);
-        world.Views([1], [2]);
+        var files = new[] { TwoNode, TwoNode, TwoNode, CreateOptions(1, 2, 3) };
+        var simulation = new QuorumSimulation(1, 3, node => files[node.Value] with { Self = node }) { ChecksUniqueness = false };
+        simulation.Start(simulation.Nodes[0]);
+        simulation.Start(simulation.Nodes[1]);
+        simulation.FormViews([1, 2]);
+        simulation.FormViews([1], [2]);
         files[1] = files[3];
-        world.Start(world.Nodes[2]);
-        world.Views([1, 3], [2]);
-        world.ReadFiles();
-        Assert.Equal(3, world.Nodes[0].Core!.Configuration.Active.Options.Voters.Count);
-        return world;
+        simulation.Start(simulation.Nodes[2]);
+        simulation.FormViews([1, 3], [2]);
+        simulation.ReloadFiles();
+        Assert.Equal(3, simulation.Nodes[0].Core!.Configuration.Active.Options.Voters.Count);
+        return simulation;
     }
 
     /// <summary>Creates a cluster of two nodes and a witness, in which the witness has granted its votes to the view of both nodes.</summary>
-    private static HistoryWorld Pair()
+    private static QuorumSimulation CreateWitnessedPair()
     {
-        var world = new HistoryWorld(1, 2, node => Witnessed with { Self = node });
-        foreach (var node in world.Nodes) world.Start(node);
-        world.Views([1, 2]);
-        world.Grant(1, 1, elsewhere: 0);
-        return world;
+        var simulation = new QuorumSimulation(1, 2, node => Witnessed with { Self = node });
+        foreach (var node in simulation.Nodes) simulation.Start(node);
+        simulation.FormViews([1, 2]);
+        simulation.GrantWitnessVotes(1, 1, lastGrantElsewhere: 0);
+        return simulation;
     }
 
-    private static QuorumOptions Of(params int[] nodes) => new() { Self = default, Voters = [.. nodes.Select(node => new Voter(new NodeId((ushort)node), 1))] };
+    private static QuorumOptions CreateOptions(params int[] nodes) => new() { Self = default, Voters = [.. nodes.Select(node => new Voter(new NodeId((ushort)node), 1))] };
 
-    private static QuorumState State(HistoryWorld world, int node) => world.Nodes[node - 1].Core!.State;
+    private static QuorumState State(QuorumSimulation simulation, int node) => simulation.Nodes[node - 1].Core!.State;
 
-    private static string Alone(HistoryWorld world, int node) => string.Join(' ', State(world, node).QuorateAlone);
+    private static string NodesQuorateAlone(QuorumSimulation simulation, int node) => string.Join(' ', State(simulation, node).QuorateAlone);
 
-    private static string Unmet(HistoryWorld world, int node) => string.Join(' ', State(world, node).MayHaveActed);
+    private static string UnaccountedNodes(QuorumSimulation simulation, int node) => string.Join(' ', State(simulation, node).MayHaveActed);
 }

@@ -9,20 +9,20 @@ public sealed class EarlierLeaseTests
     private static readonly TimeSpan Shorter = TimeSpan.FromMilliseconds(550);
 
     [Fact]
-    public void The_longer_ones_are_waited_for_until_the_slowest_clock_has_counted_them()
+    public void After_shortening_the_lease_nodes_wait_for_the_old_lease_plus_the_drift_margin()
     {
-        var world = new HistoryWorld(1, 3, node => Of(node, Longer));
-        foreach (var node in world.Nodes) world.Start(node);
-        world.Views([1, 2, 3]);
-        world.Quiesce();
-        foreach (var node in world.Nodes) node.Read(Of(node.Id, Shorter));
-        while (world.Nodes.Any(static node => node.Core!.Configuration.Active.Options.Lease != Shorter))
+        var simulation = new QuorumSimulation(1, 3, node => CreateOptions(node, Longer));
+        foreach (var node in simulation.Nodes) simulation.Start(node);
+        simulation.FormViews([1, 2, 3]);
+        simulation.Quiesce();
+        foreach (var node in simulation.Nodes) node.ReloadFile(CreateOptions(node.Id, Shorter));
+        while (simulation.Nodes.Any(static node => node.Core!.Configuration.Active.Options.Lease != Shorter))
         {
-            foreach (var node in world.Nodes) _ = node.Order() | node.EndWrite() | node.Deliver();
+            foreach (var node in simulation.Nodes) _ = node.OrderNext() | node.CompleteWrite() | node.Deliver();
         }
 
-        Assert.All(world.Nodes, node => Assert.Equal(world.Now + (Longer * 1.2), node.Core!.NextDeadline));
+        Assert.All(simulation.Nodes, node => Assert.Equal(simulation.Now + (Longer * 1.2), node.Core!.NextDeadline));
     }
 
-    private static QuorumOptions Of(NodeId self, TimeSpan lease) => new() { Self = self, Voters = [.. Enumerable.Range(1, 3).Select(id => new Voter(new NodeId((ushort)id), 1))], Lease = lease, LinkDown = lease / 4 };
+    private static QuorumOptions CreateOptions(NodeId self, TimeSpan lease) => new() { Self = self, Voters = [.. Enumerable.Range(1, 3).Select(id => new Voter(new NodeId((ushort)id), 1))], Lease = lease, LinkDown = lease / 4 };
 }

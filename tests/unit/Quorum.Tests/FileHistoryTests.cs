@@ -8,7 +8,7 @@ namespace Membership.Quorum.Tests;
 /// </summary>
 public sealed class FileHistoryTests(ITestOutputHelper output)
 {
-    private const int Machines = 6;
+    private const int NodeCount = 6;
     private const string WitnessSetting = "witness";
 
     /// <summary>The ways in which the configuration files of one history can differ, in addition to their node lists.</summary>
@@ -35,38 +35,38 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
     };
 
     /// <summary>The test cases: each setting, with the number of nodes that may have lost their state directories at the same time.</summary>
-    public static TheoryData<string, int> Names => new()
+    public static TheoryData<string, int> Cases => new()
     {
         { "nodes", 0 },
-        { "nodes", Machines },
+        { "nodes", NodeCount },
         { "votes", 0 },
-        { "votes", Machines },
+        { "votes", NodeCount },
         { "wait for all, tie-breaker", 0 },
         { "wait for all, tie-breaker", 1 },
         { "last man standing, downscale", 0 },
         { "last man standing, downscale", 1 },
         { WitnessSetting, 0 },
-        { WitnessSetting, Machines },
+        { WitnessSetting, NodeCount },
     };
 
     [Theory]
-    [MemberData(nameof(Names))]
-    public void Whatever_the_files_say_there_is_one_quorate_side_and_in_the_end_what_all_files_say_is_in_force(string name, int lostAtOnce)
+    [MemberData(nameof(Cases))]
+    public void With_differing_files_at_most_one_partition_is_quorate_and_a_common_file_becomes_active(string name, int lostAtOnce)
     {
-        var rules = Settings.Single(setting => setting.Name == name).Rules;
+        var applySetting = Settings.Single(setting => setting.Name == name).Rules;
         var seeds = int.Parse(Environment.GetEnvironmentVariable("QUORUM_HISTORIES") ?? "60", System.Globalization.CultureInfo.InvariantCulture);
         var (primaries, changes) = (0, 0);
         for (var seed = 1; seed <= seeds; seed++)
         {
             try
             {
-                var (world, inForce) = Run(rules, name == WitnessSetting, lostAtOnce, seed);
-                primaries += world.Primaries;
-                changes += inForce;
+                var (simulation, committedChanges) = Run(applySetting, name == WitnessSetting, lostAtOnce, seed);
+                primaries += simulation.Primaries;
+                changes += committedChanges;
             }
-            catch (Exception broken) when (broken is BrokenPromiseException or InvariantBrokenException)
+            catch (Exception violation) when (violation is GuaranteeViolatedException or InvariantBrokenException)
             {
-                Assert.Fail($"{name}, up to {lostAtOnce} state directories lost at once, seed {seed}: {broken.Message}");
+                Assert.Fail($"{name}, up to {lostAtOnce} state directories lost at once, seed {seed}: {violation.Message}");
             }
         }
 
@@ -76,102 +76,102 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
     }
 
     /// <summary>Runs one history. The initial nodes share one file and bootstrap the cluster. Each later file lists a random subset of the nodes that always includes node 1, because an administrator does not reuse a cluster's name for an unrelated set of nodes.</summary>
-    private static (HistoryWorld World, int Changes) Run(Func<QuorumOptions, Random, QuorumOptions> rules, bool hasWitness, int lostAtOnce, int seed)
+    private static (QuorumSimulation World, int Changes) Run(Func<QuorumOptions, Random, QuorumOptions> applySetting, bool hasWitness, int lostAtOnce, int seed)
     {
         var random = new Random(seed * 7919);
         var first = random.Next(1, 5);
-        var founding = File(Enumerable.Range(1, first), rules, random);
-        var newest = founding;
-        var files = Enumerable.Repeat(founding, Machines + 1).ToArray();
-        var world = new HistoryWorld(seed, Machines, node => files[node.Value] with { Self = node }) { HasWitness = hasWitness };
-        foreach (var node in world.Nodes.Take(first)) world.Start(node);
-        world.Split([[.. world.Running]]);
-        world.Quiesce();
+        var bootstrapFile = CreateFile(Enumerable.Range(1, first), applySetting, random);
+        var newest = bootstrapFile;
+        var files = Enumerable.Repeat(bootstrapFile, NodeCount + 1).ToArray();
+        var simulation = new QuorumSimulation(seed, NodeCount, node => files[node.Value] with { Self = node }) { HasWitness = hasWitness };
+        foreach (var node in simulation.Nodes.Take(first)) simulation.Start(node);
+        simulation.Split([[.. simulation.Running]]);
+        simulation.Quiesce();
         HashSet<long> seen = [];
-        var lost = new LostDirectories(lostAtOnce, founding);
+        var lost = new LostDirectoryTracker(lostAtOnce, bootstrapFile);
         for (var round = 0; round < 25; round++)
         {
-            lost.Look(world);
-            if (random.Next(4) == 0) newest = File(Enumerable.Range(1, Machines).Where(machine => machine == 1 || random.Next(2) == 0), rules, random);
-            foreach (var node in world.Nodes) Disturb(world, node, files, newest, lost, random);
-            if (random.Next(3) == 0) CopyToAll(world, files, newest, lost);
-            var groups = lost.Nodes.Count > 0 && random.Next(3) == 0 ? LostDirectories.Apart(world) : [.. world.Running.GroupBy(_ => random.Next((round % 3) + 1)).Select(group => group.ToArray())];
-            if (groups.Length > 0) world.Split(groups);
+            lost.Update(simulation);
+            if (random.Next(4) == 0) newest = CreateFile(Enumerable.Range(1, NodeCount).Where(nodeId => nodeId == 1 || random.Next(2) == 0), applySetting, random);
+            foreach (var node in simulation.Nodes) InjectFaults(simulation, node, files, newest, lost, random);
+            if (random.Next(3) == 0) CopyToAll(simulation, files, newest, lost);
+            var groups = lost.Nodes.Count > 0 && random.Next(3) == 0 ? LostDirectoryTracker.PartitionByVotingNumber(simulation) : [.. simulation.Running.GroupBy(_ => random.Next((round % 3) + 1)).Select(group => group.ToArray())];
+            if (groups.Length > 0) simulation.Split(groups);
             var steps = random.Next(2) == 0 ? random.Next(30) : random.Next(400);
-            for (var step = 0; step < steps; step++) world.Step();
-            if (random.Next(3) == 0) world.Quiesce();
-            seen.UnionWith(world.Running.Where(node => node.Durable is not null).Select(node => (long)node.Durable!.Voting.VoterSet!.GetHashCode()));   // the voter set is persisted from the node's first start on
+            for (var step = 0; step < steps; step++) simulation.Step();
+            if (random.Next(3) == 0) simulation.Quiesce();
+            seen.UnionWith(simulation.Running.Where(node => node.Durable is not null).Select(node => (long)node.Durable!.Voting.VoterSet!.GetHashCode()));   // the voter set is persisted from the node's first start on
         }
 
-        foreach (var node in world.Nodes)
+        foreach (var node in simulation.Nodes)
         {
             files[node.Id.Value] = newest;
-            if (node.Core is null) world.Start(node);
-            else node.Read(newest with { Self = node.Id });
+            if (node.Core is null) simulation.Start(node);
+            else node.ReloadFile(newest with { Self = node.Id });
         }
 
-        world.Split([[.. world.Nodes]]);
-        world.Quiesce();
-        foreach (var node in world.Nodes)
+        simulation.Split([[.. simulation.Nodes]]);
+        simulation.Quiesce();
+        foreach (var node in simulation.Nodes)
         {
             var (state, configuration) = (node.Core!.State, node.Core.Configuration);
             if (state.IsQuorate && configuration is { WaitReason: "", Upcoming.Count: 0 } && configuration.Active == new VoterSet(newest, "")) continue;
-            throw new BrokenPromiseException($"all nodes are in one view with the same file, but node {node.Id} reports: {state.IsQuorate} {state.Reason}; {configuration.WaitReason}\n{string.Join('\n', world.Trace.TakeLast(60))}");
+            throw new GuaranteeViolatedException($"all nodes are in one view with the same file, but node {node.Id} reports: {state.IsQuorate} {state.Reason}; {configuration.WaitReason}\n{string.Join('\n', simulation.Trace.TakeLast(60))}");
         }
 
-        return (world, seen.Count - 1);
+        return (simulation, seen.Count - 1);
     }
 
     /// <summary>Simulates an administrator who copies the newest file to all nodes and requests a reload.</summary>
-    private static void CopyToAll(HistoryWorld world, QuorumOptions[] files, QuorumOptions newest, LostDirectories lost)
+    private static void CopyToAll(QuorumSimulation simulation, QuorumOptions[] files, QuorumOptions newest, LostDirectoryTracker lost)
     {
-        foreach (var node in world.Nodes.Where(node => !lost.Nodes.Contains(node.Id)))
+        foreach (var node in simulation.Nodes.Where(node => !lost.Nodes.Contains(node.Id)))
         {
             files[node.Id.Value] = newest;
-            node.Read(newest with { Self = node.Id });
+            node.ReloadFile(newest with { Self = node.Id });
         }
     }
 
-    private static void Disturb(HistoryWorld world, HistoryNode node, QuorumOptions[] files, QuorumOptions newest, LostDirectories lost, Random random)
+    private static void InjectFaults(QuorumSimulation simulation, SimulatedQuorumNode node, QuorumOptions[] files, QuorumOptions newest, LostDirectoryTracker lost, Random random)
     {
         // A file may be copied long before it is read. A new node always gets the newest file, and a node that lost its state gets the active one.
-        if (lost.Nodes.Contains(node.Id)) files[node.Id.Value] = lost.FileInForce;
+        if (lost.Nodes.Contains(node.Id)) files[node.Id.Value] = lost.ActiveFile;
         else if (random.Next(3) == 0 || (node.Durable is null && node.Core is null)) files[node.Id.Value] = newest;
         if (node.Core is null)
         {
-            if (random.Next(3) == 0 && files[node.Id.Value].Voters.Any(voter => voter.Node == node.Id)) world.Start(node);
+            if (random.Next(3) == 0 && files[node.Id.Value].Voters.Any(voter => voter.Node == node.Id)) simulation.Start(node);
         }
-        else if (random.Next(10) == 0) world.Stop(node, lost.Loses(node, random));
-        else if (random.Next(3) == 0) node.Read(files[node.Id.Value] with { Self = node.Id });
+        else if (random.Next(10) == 0) simulation.Stop(node, lost.ShouldLoseDirectory(node, random));
+        else if (random.Next(3) == 0) node.ReloadFile(files[node.Id.Value] with { Self = node.Id });
     }
 
-    private static QuorumOptions File(IEnumerable<int> machines, Func<QuorumOptions, Random, QuorumOptions> rules, Random random) =>
-        rules(new QuorumOptions { Self = default, Voters = [.. machines.Select(machine => new Voter(new NodeId((ushort)machine), 1))] }, random);
+    private static QuorumOptions CreateFile(IEnumerable<int> nodeIds, Func<QuorumOptions, Random, QuorumOptions> applySetting, Random random) =>
+        applySetting(new QuorumOptions { Self = default, Voters = [.. nodeIds.Select(nodeId => new Voter(new NodeId((ushort)nodeId), 1))] }, random);
 
     /// <summary>Tracks the nodes that lost their state directory and have not been in a quorate partition since, and the configuration file that an administrator gives them.</summary>
-    private sealed class LostDirectories(int atOnce, QuorumOptions founding)
+    private sealed class LostDirectoryTracker(int atOnce, QuorumOptions bootstrapFile)
     {
         public SortedSet<NodeId> Nodes { get; } = [];
 
-        public QuorumOptions FileInForce { get; private set; } = founding;
+        public QuorumOptions ActiveFile { get; private set; } = bootstrapFile;
 
-        public void Look(HistoryWorld world)
+        public void Update(QuorumSimulation simulation)
         {
-            foreach (var node in world.Running.Where(static node => node.Core!.State.IsQuorate).OrderBy(static node => node.Core!.State.Epoch))
+            foreach (var node in simulation.Running.Where(static node => node.Core!.State.IsQuorate).OrderBy(static node => node.Core!.State.Epoch))
             {
                 Nodes.Remove(node.Id);
-                FileInForce = node.Core!.Configuration.Active.Options;
+                ActiveFile = node.Core!.Configuration.Active.Options;
             }
         }
 
         /// <summary>Partitions the nodes that lost or missed the newest voting configuration from those that have it. Together, the former may look like an earlier state of the cluster.</summary>
-        public static HistoryNode[][] Apart(HistoryWorld world)
+        public static SimulatedQuorumNode[][] PartitionByVotingNumber(QuorumSimulation simulation)
         {
-            var newest = world.Running.Select(static node => node.Durable?.Voting.Number).Max();
-            return [.. world.Running.GroupBy(node => node.Durable?.Voting.Number == newest).Select(static group => group.ToArray())];
+            var newest = simulation.Running.Select(static node => node.Durable?.Voting.Number).Max();
+            return [.. simulation.Running.GroupBy(node => node.Durable?.Voting.Number == newest).Select(static group => group.ToArray())];
         }
 
-        public bool Loses(HistoryNode node, Random random)
+        public bool ShouldLoseDirectory(SimulatedQuorumNode node, Random random)
         {
             if (atOnce == 0 || random.Next(2) == 0 || (Nodes.Count >= atOnce && !Nodes.Contains(node.Id))) return false;
             Nodes.Add(node.Id);

@@ -40,7 +40,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Drawn_histories_have_one_quorate_side_and_one_verdict_per_place_of_the_order(string name)
+    public void Random_histories_have_at_most_one_quorate_partition_and_one_quorum_state_per_log_position(string name)
     {
         var setting = Settings.Single(s => s.Name == name);
         var seeds = int.Parse(Environment.GetEnvironmentVariable("QUORUM_HISTORIES") ?? "60", System.Globalization.CultureInfo.InvariantCulture);
@@ -49,13 +49,13 @@ public sealed class HistoryTests(ITestOutputHelper output)
         {
             try
             {
-                var world = Run(setting, seed);
-                primaries += world.Primaries;
-                changes += world.Changes;
+                var simulation = Run(setting, seed);
+                primaries += simulation.Primaries;
+                changes += simulation.Changes;
             }
-            catch (Exception broken) when (broken is BrokenPromiseException or InvariantBrokenException)
+            catch (Exception violation) when (violation is GuaranteeViolatedException or InvariantBrokenException)
             {
-                Assert.Fail($"{name}, seed {seed}: {broken.Message}");
+                Assert.Fail($"{name}, seed {seed}: {violation.Message}");
             }
         }
 
@@ -63,97 +63,97 @@ public sealed class HistoryTests(ITestOutputHelper output)
         Assert.True(primaries > seeds, "too few primary views for a meaningful test");
     }
 
-    private static HistoryWorld Run(Setting setting, int seed)
+    private static QuorumSimulation Run(Setting setting, int seed)
     {
         var random = new Random(seed * 7919);
         var voters = Enumerable.Range(1, setting.Nodes).Select(i => new Voter(new NodeId((ushort)i), 1)).ToList();
         QuorumOptions Options(NodeId self) => setting.Options(new QuorumOptions { Self = self, Voters = voters });
         Assert.Empty(QuorumValidator.Check(Options(new NodeId(1))));
-        var world = new HistoryWorld(seed, setting.Nodes, Options);
-        HashSet<HistoryNode> forgetful = [.. world.Nodes.OrderBy(_ => random.Next()).Take(setting.LostDisks)];
-        foreach (var node in world.Nodes)
+        var simulation = new QuorumSimulation(seed, setting.Nodes, Options);
+        HashSet<SimulatedQuorumNode> mayLoseDisk = [.. simulation.Nodes.OrderBy(_ => random.Next()).Take(setting.LostDisks)];
+        foreach (var node in simulation.Nodes)
         {
-            if (setting.Upgrades) node.KnowsRules = 0;
-            if (random.Next(4) != 0) world.Start(node);
+            if (setting.Upgrades) node.SupportedProtocolVersion = 0;
+            if (random.Next(4) != 0) simulation.Start(node);
         }
 
         for (var round = 0; round < 30; round++)
         {
-            Disturb(world, setting, forgetful, random);
+            InjectFaults(simulation, setting, mayLoseDisk, random);
             var steps = random.Next(2) == 0 ? random.Next(30) : random.Next(400);
-            for (var step = 0; step < steps; step++) world.Step();
+            for (var step = 0; step < steps; step++) simulation.Step();
         }
 
-        End(world, setting);
-        return world;
+        CheckConvergence(simulation, setting);
+        return simulation;
     }
 
-    private static void Disturb(HistoryWorld world, Setting setting, HashSet<HistoryNode> forgetful, Random random)
+    private static void InjectFaults(QuorumSimulation simulation, Setting setting, HashSet<SimulatedQuorumNode> mayLoseDisk, Random random)
     {
-        foreach (var node in world.Nodes)
+        foreach (var node in simulation.Nodes)
         {
             if (node.Core is null && random.Next(3) == 0)
             {
-                if (setting.Upgrades && random.Next(3) == 0) Install(node, random.Next(4) == 0 ? 0 : ProtocolVersions.Newest);
-                world.Start(node);
+                if (setting.Upgrades && random.Next(3) == 0) InstallRelease(node, random.Next(4) == 0 ? 0 : ProtocolVersions.Newest);
+                simulation.Start(node);
             }
             else if (node.Core is not null && random.Next(10) == 0)
             {
-                node.SaidGoodbye = random.Next(2) == 0;
-                world.Stop(node, forgetful.Contains(node) && random.Next(2) == 0);
+                node.AnnouncedLeave = random.Next(2) == 0;
+                simulation.Stop(node, mayLoseDisk.Contains(node) && random.Next(2) == 0);
             }
         }
 
-        if (setting.Changes && random.Next(2) == 0) AskForChange(world, setting, random);
-        var sides = random.Next(3) switch { 0 => 1, 1 => 2, _ => 3 };
-        var groups = Enumerable.Range(0, sides).Select(_ => new List<HistoryNode>()).ToList();
-        foreach (var node in world.Running) groups[random.Next(sides)].Add(node);
-        world.Split([.. groups.Where(group => group.Count > 0).Select(group => group.ToArray())]);
+        if (setting.Changes && random.Next(2) == 0) RequestRandomChange(simulation, setting, random);
+        var partitionCount = random.Next(3) switch { 0 => 1, 1 => 2, _ => 3 };
+        var groups = Enumerable.Range(0, partitionCount).Select(_ => new List<SimulatedQuorumNode>()).ToList();
+        foreach (var node in simulation.Running) groups[random.Next(partitionCount)].Add(node);
+        simulation.Split([.. groups.Where(group => group.Count > 0).Select(group => group.ToArray())]);
     }
 
     /// <summary>Installs another release on a node. An older release rejects a state directory that records a protocol version, so such a node keeps the newest release.</summary>
-    private static void Install(HistoryNode node, uint knowsRules) => node.KnowsRules = node.Durable is { HighestProtocolVersion: > 0 } ? ProtocolVersions.Newest : knowsRules;
+    private static void InstallRelease(SimulatedQuorumNode node, uint protocolVersion) => node.SupportedProtocolVersion = node.Durable is { HighestProtocolVersion: > 0 } ? ProtocolVersions.Newest : protocolVersion;
 
-    private static void AskForChange(HistoryWorld world, Setting setting, Random random)
+    private static void RequestRandomChange(QuorumSimulation simulation, Setting setting, Random random)
     {
-        var node = world.Nodes[random.Next(world.Nodes.Count)];
+        var node = simulation.Nodes[random.Next(simulation.Nodes.Count)];
         if (node.Core is null) return;
         var isOverride = !node.Core.State.IsQuorate;
         switch (random.Next(3))
         {
             case 0:
-                node.Change(new QuorumChange.SetVotes(new NodeId((ushort)(1 + random.Next(setting.Nodes))), (ulong)random.Next(4)));
+                node.RequestChange(new QuorumChange.SetVotes(new NodeId((ushort)(1 + random.Next(setting.Nodes))), (ulong)random.Next(4)));
                 break;
             case 1 when setting.Overrides || !isOverride:
-                world.ChecksUniqueness &= !isOverride;
-                node.Change(new QuorumChange.SetExpected((ulong)(1 + random.Next(setting.Nodes + 2))));
+                simulation.ChecksUniqueness &= !isOverride;
+                node.RequestChange(new QuorumChange.SetExpected((ulong)(1 + random.Next(setting.Nodes + 2))));
                 break;
             default:
-                node.Change(new QuorumChange.CancelWaitForAll());
+                node.RequestChange(new QuorumChange.CancelWaitForAll());
                 break;
         }
     }
 
     /// <summary>Starts all nodes, merges them into one view and runs until idle. Then checks that the cluster has quorum, that nothing is pending and that every change request has a result.</summary>
-    private static void End(HistoryWorld world, Setting setting)
+    private static void CheckConvergence(QuorumSimulation simulation, Setting setting)
     {
-        foreach (var node in world.Nodes)
+        foreach (var node in simulation.Nodes)
         {
-            if (node.KnowsRules == 0 && node.Core is not null) world.Stop(node, losesDisk: false);
-            node.KnowsRules = ProtocolVersions.Newest;
-            if (node.Core is null) world.Start(node);
+            if (node.SupportedProtocolVersion == 0 && node.Core is not null) simulation.Stop(node, losesDisk: false);
+            node.SupportedProtocolVersion = ProtocolVersions.Newest;
+            if (node.Core is null) simulation.Start(node);
         }
 
-        world.Split([[.. world.Nodes]]);
-        world.Quiesce();
-        foreach (var node in world.Nodes)
+        simulation.Split([[.. simulation.Nodes]]);
+        simulation.Quiesce();
+        foreach (var node in simulation.Nodes)
         {
             var state = node.Core!.State;
-            if (state.IsSynchronizing) throw new BrokenPromiseException($"node {node.Id} never finishes synchronizing\n{string.Join('\n', world.Trace.TakeLast(40))}");
-            if (!setting.Overrides && !state.IsQuorate && !world.HasWitness) throw new BrokenPromiseException($"all nodes are in one view, but node {node.Id} has no quorum: {state.Reason}\n{string.Join('\n', world.Trace.TakeLast(60))}");
-            if (state.IsQuorate && node.Durable is not { Pending.Count: 0, Voting.Excluded.Count: 0 }) throw new BrokenPromiseException($"node {node.Id} has an unfinished voting change: {node.Durable}");
-            if (state.IsQuorate && state is not { ProtocolVersion: ProtocolVersions.Newest, Outdated.Count: 0, NodesBlockingUpgrade.Count: 0 }) throw new BrokenPromiseException($"all nodes support the newest protocol version, but node {node.Id} uses version {state.ProtocolVersion}\n{string.Join('\n', world.Trace.TakeLast(60))}");
-            if (node.Done.Count != node.Asked) throw new BrokenPromiseException($"node {node.Id} requested {node.Asked} changes, but {node.Done.Count} completed\n{string.Join('\n', world.Trace.TakeLast(60))}");
+            if (state.IsSynchronizing) throw new GuaranteeViolatedException($"node {node.Id} never finishes synchronizing\n{string.Join('\n', simulation.Trace.TakeLast(40))}");
+            if (!setting.Overrides && !state.IsQuorate && !simulation.HasWitness) throw new GuaranteeViolatedException($"all nodes are in one view, but node {node.Id} has no quorum: {state.Reason}\n{string.Join('\n', simulation.Trace.TakeLast(60))}");
+            if (state.IsQuorate && node.Durable is not { Pending.Count: 0, Voting.Excluded.Count: 0 }) throw new GuaranteeViolatedException($"node {node.Id} has an unfinished voting change: {node.Durable}");
+            if (state.IsQuorate && state is not { ProtocolVersion: ProtocolVersions.Newest, Outdated.Count: 0, NodesBlockingUpgrade.Count: 0 }) throw new GuaranteeViolatedException($"all nodes support the newest protocol version, but node {node.Id} uses version {state.ProtocolVersion}\n{string.Join('\n', simulation.Trace.TakeLast(60))}");
+            if (node.ChangeResults.Count != node.RequestedChanges) throw new GuaranteeViolatedException($"node {node.Id} requested {node.RequestedChanges} changes, but {node.ChangeResults.Count} completed\n{string.Join('\n', simulation.Trace.TakeLast(60))}");
         }
     }
 }

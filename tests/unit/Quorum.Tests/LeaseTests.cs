@@ -7,267 +7,267 @@ namespace Membership.Quorum.Tests;
 public sealed class LeaseTests
 {
     private static readonly TimeSpan Lease = TimeSpan.FromMilliseconds(2200);
-    private static readonly TimeSpan Delay = Lease + (Lease / QuorumOptions.ClockDriftDivisor);
+    private static readonly TimeSpan ExclusiveDelay = Lease + (Lease / QuorumOptions.ClockDriftDivisor);
 
-    private static HistoryWorld World(int nodes, Func<QuorumOptions, QuorumOptions>? change = null)
+    private static QuorumSimulation CreateCluster(int nodes, Func<QuorumOptions, QuorumOptions>? change = null)
     {
         var voters = Enumerable.Range(1, nodes).Select(i => new Voter(new NodeId((ushort)i), 1)).ToList();
-        var world = new HistoryWorld(1, nodes, self => (change ?? (o => o))(new QuorumOptions { Self = self, Voters = voters, Lease = Lease }));
-        foreach (var node in world.Nodes) world.Start(node);
-        world.RestartFounded();
-        return world;
+        var simulation = new QuorumSimulation(1, nodes, self => (change ?? (o => o))(new QuorumOptions { Self = self, Voters = voters, Lease = Lease }));
+        foreach (var node in simulation.Nodes) simulation.Start(node);
+        simulation.BootstrapAndRestart();
+        return simulation;
     }
 
     /// <summary>Partitions the nodes into these views and returns the time at which their quorum states were decided.</summary>
-    private static Instant Views(HistoryWorld world, params int[][] sides)
+    private static Instant FormViews(QuorumSimulation simulation, params int[][] partitions)
     {
-        world.Split([.. sides.Select(side => side.Select(id => world.Nodes[id - 1]).ToArray())]);
-        var at = world.Now;
-        world.Quiesce();
+        simulation.Split([.. partitions.Select(partition => partition.Select(id => simulation.Nodes[id - 1]).ToArray())]);
+        var at = simulation.Now;
+        simulation.Quiesce();
         return at;
     }
 
-    private static QuorumLease? LeaseOf(HistoryWorld world, int node) => world.Nodes[node - 1].Core!.State.Lease;
+    private static QuorumLease? LeaseOf(QuorumSimulation simulation, int node) => simulation.Nodes[node - 1].Core!.State.Lease;
 
-    private static void Confirm(HistoryWorld world, int node, Instant since)
+    private static void ConfirmRing(QuorumSimulation simulation, int node, Instant since)
     {
-        var running = world.Nodes[node - 1];
+        var running = simulation.Nodes[node - 1];
         running.Core!.OnRingConfirmed(running.Log!.Id, since);
     }
 
     [Fact]
-    public void A_new_primary_is_exclusive_a_lease_and_a_margin_for_clocks_after_it_became_quorate()
+    public void New_primary_view_is_exclusive_one_lease_plus_the_drift_margin_after_gaining_quorum()
     {
-        var world = World(5);
-        var at = Views(world, [1, 2, 3], [4, 5]);
+        var simulation = CreateCluster(5);
+        var at = FormViews(simulation, [1, 2, 3], [4, 5]);
 
-        Assert.All(Enumerable.Range(1, 3), node => Assert.Equal(at + Delay, LeaseOf(world, node)!.ExclusiveFrom));
-        Assert.Null(LeaseOf(world, 4));
+        Assert.All(Enumerable.Range(1, 3), node => Assert.Equal(at + ExclusiveDelay, LeaseOf(simulation, node)!.ExclusiveFrom));
+        Assert.Null(LeaseOf(simulation, 4));
     }
 
     [Fact]
-    public void Also_when_all_nodes_are_there_for_one_of_them_may_not_know_yet_that_its_old_view_is_over()
+    public void View_with_all_nodes_also_waits_for_earlier_leases_before_it_is_exclusive()
     {
-        var world = World(3);
-        var at = Views(world, [1, 2, 3]);
+        var simulation = CreateCluster(3);
+        var at = FormViews(simulation, [1, 2, 3]);
 
-        Assert.Equal(at + Delay, LeaseOf(world, 1)!.ExclusiveFrom);
+        Assert.Equal(at + ExclusiveDelay, LeaseOf(simulation, 1)!.ExclusiveFrom);
     }
 
     [Fact]
-    public void Quorate_until_is_a_lease_after_the_token_that_came_back_was_handed_over()
+    public void Lease_ends_one_lease_period_after_the_returned_token_was_forwarded()
     {
-        var world = World(3);
-        Views(world, [1, 2, 3]);
-        Assert.Equal(default, LeaseOf(world, 1)!.QuorateUntil);
+        var simulation = CreateCluster(3);
+        FormViews(simulation, [1, 2, 3]);
+        Assert.Equal(default, LeaseOf(simulation, 1)!.QuorateUntil);
 
-        Confirm(world, 1, world.Now);
+        ConfirmRing(simulation, 1, simulation.Now);
 
-        Assert.Equal(world.Now + Lease, LeaseOf(world, 1)!.QuorateUntil);
+        Assert.Equal(simulation.Now + Lease, LeaseOf(simulation, 1)!.QuorateUntil);
     }
 
     [Fact]
-    public void What_another_ring_confirms_renews_nothing()
+    public void Confirmation_from_another_ring_does_not_renew_the_lease()
     {
-        var world = World(3);
-        Views(world, [1, 2, 3]);
-        Confirm(world, 1, world.Now);
-        var lease = LeaseOf(world, 1)!;
+        var simulation = CreateCluster(3);
+        FormViews(simulation, [1, 2, 3]);
+        ConfirmRing(simulation, 1, simulation.Now);
+        var lease = LeaseOf(simulation, 1)!;
         var before = lease.QuorateUntil;
 
-        world.Nodes[0].Core!.OnRingConfirmed(new RingId(new NodeId(2), 99, 9), world.Now + TimeSpan.FromSeconds(1));
+        simulation.Nodes[0].Core!.OnRingConfirmed(new RingId(new NodeId(2), 99, 9), simulation.Now + TimeSpan.FromSeconds(1));
 
         Assert.Equal(before, lease.QuorateUntil);
     }
 
     [Fact]
-    public void A_ring_confirmed_while_it_was_formed_counts_as_soon_as_its_view_is_quorate()
+    public void Confirmation_during_ring_formation_starts_the_lease_once_the_view_is_quorate()
     {
-        var world = World(3);
-        world.Split([[.. world.Nodes]]);
-        foreach (var node in world.Nodes) node.Core!.OnRingConfirmed(node.Next!.Log.Id, world.Now);
-        var at = world.Now;
+        var simulation = CreateCluster(3);
+        simulation.Split([[.. simulation.Nodes]]);
+        foreach (var node in simulation.Nodes) node.Core!.OnRingConfirmed(node.PendingTransition!.Log.Id, simulation.Now);
+        var at = simulation.Now;
 
-        world.Quiesce();
+        simulation.Quiesce();
 
-        Assert.Equal(at + Lease, LeaseOf(world, 2)!.QuorateUntil);
+        Assert.Equal(at + Lease, LeaseOf(simulation, 2)!.QuorateUntil);
     }
 
     [Fact]
-    public void Who_comes_with_the_whole_primary_view_does_not_wait_again_and_who_joins_it_does()
+    public void When_a_primary_view_only_grows_just_the_joining_node_waits_for_exclusivity()
     {
-        var world = World(5);
-        var first = Views(world, [1, 2, 3], [4], [5]);
+        var simulation = CreateCluster(5);
+        var first = FormViews(simulation, [1, 2, 3], [4], [5]);
 
-        var second = Views(world, [1, 2, 3, 4], [5]);
+        var second = FormViews(simulation, [1, 2, 3, 4], [5]);
 
-        Assert.All(Enumerable.Range(1, 3), node => Assert.Equal(first + Delay, LeaseOf(world, node)!.ExclusiveFrom));
-        Assert.Equal(second + Delay, LeaseOf(world, 4)!.ExclusiveFrom);
+        Assert.All(Enumerable.Range(1, 3), node => Assert.Equal(first + ExclusiveDelay, LeaseOf(simulation, node)!.ExclusiveFrom));
+        Assert.Equal(second + ExclusiveDelay, LeaseOf(simulation, 4)!.ExclusiveFrom);
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void When_a_member_stays_behind_all_wait_again_even_when_it_left_in_order(bool inOrder)
+    public void All_members_wait_again_for_exclusivity_when_a_member_leaves_even_cleanly(bool leftCleanly)
     {
-        var world = World(5);
-        Views(world, [1, 2, 3, 4, 5]);
-        world.Nodes[4].SaidGoodbye = inOrder;
+        var simulation = CreateCluster(5);
+        FormViews(simulation, [1, 2, 3, 4, 5]);
+        simulation.Nodes[4].AnnouncedLeave = leftCleanly;
 
-        var at = Views(world, [1, 2, 3, 4], [5]);
+        var at = FormViews(simulation, [1, 2, 3, 4], [5]);
 
-        Assert.All(Enumerable.Range(1, 4), node => Assert.Equal(at + Delay, LeaseOf(world, node)!.ExclusiveFrom));
+        Assert.All(Enumerable.Range(1, 4), node => Assert.Equal(at + ExclusiveDelay, LeaseOf(simulation, node)!.ExclusiveFrom));
     }
 
     [Fact]
-    public void What_was_told_of_a_view_is_not_renewed_after_it()
+    public void Lease_of_a_view_is_not_renewed_after_that_view_ends()
     {
-        var world = World(5);
-        Views(world, [1, 2, 3, 4, 5]);
-        Confirm(world, 1, world.Now);
-        var old = LeaseOf(world, 1)!;
+        var simulation = CreateCluster(5);
+        FormViews(simulation, [1, 2, 3, 4, 5]);
+        ConfirmRing(simulation, 1, simulation.Now);
+        var old = LeaseOf(simulation, 1)!;
         var before = old.QuorateUntil;
 
-        Views(world, [1, 2, 3], [4, 5]);
-        Confirm(world, 1, world.Now);
+        FormViews(simulation, [1, 2, 3], [4, 5]);
+        ConfirmRing(simulation, 1, simulation.Now);
 
         Assert.Equal(before, old.QuorateUntil);
-        Assert.Null(LeaseOf(world, 5));
+        Assert.Null(LeaseOf(simulation, 5));
     }
 
     [Fact]
-    public void A_view_between_two_primaries_breaks_the_chain()
+    public void Non_quorate_view_between_two_primary_views_restarts_the_wait_for_exclusivity()
     {
-        var world = World(3);
-        Views(world, [1, 2], [3]);
-        Views(world, [1], [2], [3]);
+        var simulation = CreateCluster(3);
+        FormViews(simulation, [1, 2], [3]);
+        FormViews(simulation, [1], [2], [3]);
 
-        var at = Views(world, [1, 2], [3]);
+        var at = FormViews(simulation, [1, 2], [3]);
 
-        Assert.Equal(at + Delay, LeaseOf(world, 1)!.ExclusiveFrom);
+        Assert.Equal(at + ExclusiveDelay, LeaseOf(simulation, 1)!.ExclusiveFrom);
     }
 
     [Fact]
-    public void One_of_two_nodes_alone_is_quorate_and_at_no_time_exclusive()
+    public void Isolated_node_in_two_node_mode_is_quorate_but_never_exclusive()
     {
-        var world = World(2, o => o with { Mode = QuorumMode.TwoNode });
-        world.ChecksUniqueness = false; // in two-node mode a partition leaves both nodes quorate, as documented
-        Views(world, [1, 2]);
-        Assert.NotNull(LeaseOf(world, 1));
+        var simulation = CreateCluster(2, o => o with { Mode = QuorumMode.TwoNode });
+        simulation.ChecksUniqueness = false; // in two-node mode a partition leaves both nodes quorate, as documented
+        FormViews(simulation, [1, 2]);
+        Assert.NotNull(LeaseOf(simulation, 1));
 
-        Views(world, [1], [2]);
+        FormViews(simulation, [1], [2]);
 
-        Assert.True(world.Nodes[0].Core!.State.IsQuorate);
-        Assert.Null(LeaseOf(world, 1));
+        Assert.True(simulation.Nodes[0].Core!.State.IsQuorate);
+        Assert.Null(LeaseOf(simulation, 1));
     }
 
     [Fact]
-    public void Quorum_that_was_lost_and_came_back_within_one_view_waits_again()
+    public void Regaining_quorum_within_one_view_restarts_the_wait_for_exclusivity()
     {
-        var world = World(2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
-        Views(world, [1], [2]);
-        var node = world.Nodes[0];
-        node.Core!.OnWitness(world.Now, new WitnessResponse(node.Log!.Id, true, 1, "chosen"), node);
-        world.Quiesce();
-        var first = LeaseOf(world, 1)!;
-        node.Core.OnWitness(world.Now, null, node);
-        world.Quiesce();
-        Assert.Null(LeaseOf(world, 1));
+        var simulation = CreateCluster(2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
+        FormViews(simulation, [1], [2]);
+        var node = simulation.Nodes[0];
+        node.Core!.OnWitness(simulation.Now, new WitnessResponse(node.Log!.Id, true, 1, "chosen"), node);
+        simulation.Quiesce();
+        var first = LeaseOf(simulation, 1)!;
+        node.Core.OnWitness(simulation.Now, null, node);
+        simulation.Quiesce();
+        Assert.Null(LeaseOf(simulation, 1));
 
-        var at = world.Now;
-        node.Core.OnWitness(world.Now, new WitnessResponse(node.Log.Id, true, 2, "chosen again"), node);
-        world.Quiesce();
+        var at = simulation.Now;
+        node.Core.OnWitness(simulation.Now, new WitnessResponse(node.Log.Id, true, 2, "chosen again"), node);
+        simulation.Quiesce();
 
-        Assert.Equal(at + Delay, LeaseOf(world, 1)!.ExclusiveFrom);
-        Assert.True(first.ExclusiveFrom < LeaseOf(world, 1)!.ExclusiveFrom);
+        Assert.Equal(at + ExclusiveDelay, LeaseOf(simulation, 1)!.ExclusiveFrom);
+        Assert.True(first.ExclusiveFrom < LeaseOf(simulation, 1)!.ExclusiveFrom);
     }
 
     [Fact]
-    public void Who_had_quorum_by_the_votes_of_a_witness_waits_again_while_somebody_is_away_who_may_have_had_them_since()
+    public void Partition_that_relied_on_the_witness_waits_again_if_an_absent_node_may_have_had_its_votes()
     {
-        var world = World(4, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
-        Views(world, [1, 2], [3, 4]);
-        var node = world.Nodes[0];
-        node.Core!.OnWitness(world.Now, new WitnessResponse(node.Log!.Id, true, 1, "chosen"), node);
-        world.Quiesce();
-        Assert.NotNull(LeaseOf(world, 1));
+        var simulation = CreateCluster(4, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
+        FormViews(simulation, [1, 2], [3, 4]);
+        var node = simulation.Nodes[0];
+        node.Core!.OnWitness(simulation.Now, new WitnessResponse(node.Log!.Id, true, 1, "chosen"), node);
+        simulation.Quiesce();
+        Assert.NotNull(LeaseOf(simulation, 1));
 
-        var at = Views(world, [1, 2, 3], [4]);
+        var at = FormViews(simulation, [1, 2, 3], [4]);
 
-        Assert.Equal(at + Delay, LeaseOf(world, 1)!.ExclusiveFrom);
+        Assert.Equal(at + ExclusiveDelay, LeaseOf(simulation, 1)!.ExclusiveFrom);
     }
 
     [Theory]
     [InlineData(true, 0)]
     [InlineData(false, 1)]
-    public void Votes_of_a_witness_that_are_gone_are_not_counted_for_longer_than_a_lost_node_where_the_word_for_it_waits(bool isHeard, int rings)
+    public void Node_reforms_the_ring_if_its_withdrawal_of_the_witness_votes_is_not_delivered_in_time(bool isWithdrawalDelivered, int expectedReforms)
     {
-        var world = World(4, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
-        Views(world, [1, 2], [3, 4]);
-        var node = world.Nodes[0];
-        node.Core!.OnWitness(world.Now, new WitnessResponse(node.Log!.Id, true, 1, "chosen"), node);
-        world.Quiesce();
+        var simulation = CreateCluster(4, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
+        FormViews(simulation, [1, 2], [3, 4]);
+        var node = simulation.Nodes[0];
+        node.Core!.OnWitness(simulation.Now, new WitnessResponse(node.Log!.Id, true, 1, "chosen"), node);
+        simulation.Quiesce();
 
-        node.Core.OnWitness(world.Now, null, node);
-        while (isHeard && world.Nodes.Any(static each => each.Order() | each.Deliver()))
+        node.Core.OnWitness(simulation.Now, null, node);
+        while (isWithdrawalDelivered && simulation.Nodes.Any(static each => each.OrderNext() | each.Deliver()))
         {
             // Delivers the withdrawal without advancing time.
         }
 
-        node.Core.OnTick(world.Now + TimeSpan.FromMinutes(1), node);
+        node.Core.OnTick(simulation.Now + TimeSpan.FromMinutes(1), node);
 
-        Assert.Equal((rings, !isHeard), (node.BegunAnew, world.Nodes[1].Core!.State.IsQuorate));
+        Assert.Equal((expectedReforms, !isWithdrawalDelivered), (node.RingReformCount, simulation.Nodes[1].Core!.State.IsQuorate));
     }
 
     [Fact]
-    public void After_a_change_to_shorter_leases_a_new_primary_waits_for_the_longer_ones_until_those_have_run_out()
+    public void After_shortening_the_lease_a_new_primary_view_uses_the_old_lease_until_it_has_expired()
     {
-        var world = World(3);
-        Views(world, [1, 2, 3]);
+        var simulation = CreateCluster(3);
+        FormViews(simulation, [1, 2, 3]);
         var shorter = TimeSpan.FromMilliseconds(550);
-        foreach (var node in world.Nodes) node.Read(new QuorumOptions { Self = node.Id, Voters = [.. world.Nodes.Select(each => new Voter(each.Id, 1))], Lease = shorter });
-        while (world.Nodes.Any(node => node.Core!.Configuration.Active.Options.Lease != shorter))
+        foreach (var node in simulation.Nodes) node.ReloadFile(new QuorumOptions { Self = node.Id, Voters = [.. simulation.Nodes.Select(each => new Voter(each.Id, 1))], Lease = shorter });
+        while (simulation.Nodes.Any(node => node.Core!.Configuration.Active.Options.Lease != shorter))
         {
-            foreach (var node in world.Nodes) _ = node.Order() | node.EndWrite() | node.Deliver();
+            foreach (var node in simulation.Nodes) _ = node.OrderNext() | node.CompleteWrite() | node.Deliver();
         }
 
         // Node 3 may have been partitioned before it learned of the change, and then still uses the longer lease.
-        var at = Views(world, [1, 2], [3]);
-        Assert.Equal(at + Delay, LeaseOf(world, 1)!.ExclusiveFrom);
+        var at = FormViews(simulation, [1, 2], [3]);
+        Assert.Equal(at + ExclusiveDelay, LeaseOf(simulation, 1)!.ExclusiveFrom);
 
-        at = Views(world, [1, 2, 3]);   // the simulated time between two views is longer than any lease
-        Assert.Equal(at + shorter + (shorter / QuorumOptions.ClockDriftDivisor), LeaseOf(world, 3)!.ExclusiveFrom);
+        at = FormViews(simulation, [1, 2, 3]);   // the simulated time between two views is longer than any lease
+        Assert.Equal(at + shorter + (shorter / QuorumOptions.ClockDriftDivisor), LeaseOf(simulation, 3)!.ExclusiveFrom);
     }
 
     [Fact]
-    public void Longer_leases_are_told_at_once_and_are_no_new_verdict()
+    public void Longer_lease_is_reported_immediately_without_a_quorum_state_change()
     {
-        var world = World(3);
-        Views(world, [1, 2, 3]);
-        var (told, longer) = (world.Nodes[0].Verdicts, Lease * 3);
-        foreach (var node in world.Nodes) node.Read(new QuorumOptions { Self = node.Id, Voters = [.. world.Nodes.Select(each => new Voter(each.Id, 1))], Lease = longer });
-        while (world.Nodes.Any(node => node.Core!.Configuration.Active.Options.Lease != longer))
+        var simulation = CreateCluster(3);
+        FormViews(simulation, [1, 2, 3]);
+        var (changesBefore, longer) = (simulation.Nodes[0].StateChanges, Lease * 3);
+        foreach (var node in simulation.Nodes) node.ReloadFile(new QuorumOptions { Self = node.Id, Voters = [.. simulation.Nodes.Select(each => new Voter(each.Id, 1))], Lease = longer });
+        while (simulation.Nodes.Any(node => node.Core!.Configuration.Active.Options.Lease != longer))
         {
-            foreach (var node in world.Nodes) _ = node.Order() | node.EndWrite() | node.Deliver();
+            foreach (var node in simulation.Nodes) _ = node.OrderNext() | node.CompleteWrite() | node.Deliver();
         }
 
-        Assert.All(world.Nodes, node => Assert.Equal(longer, node.WaitsBy.Lease));
-        Assert.All(world.Nodes, node => Assert.Equal(told, node.Verdicts));
+        Assert.All(simulation.Nodes, node => Assert.Equal(longer, node.LongestLeases.Lease));
+        Assert.All(simulation.Nodes, node => Assert.Equal(changesBefore, node.StateChanges));
     }
 
     [Fact]
-    public void While_a_change_of_leases_is_under_way_who_holds_counts_the_shorter_one()
+    public void While_a_lease_change_is_pending_the_holder_uses_the_shorter_lease()
     {
-        var world = World(3);
-        Views(world, [1, 2, 3]);
+        var simulation = CreateCluster(3);
+        FormViews(simulation, [1, 2, 3]);
         var shorter = TimeSpan.FromMilliseconds(550);
-        foreach (var node in world.Nodes) node.Read(new QuorumOptions { Self = node.Id, Voters = [.. world.Nodes.Select(each => new Voter(each.Id, 1))], Lease = shorter });
-        foreach (var node in world.Nodes) node.Order();
-        while (world.Nodes.Any(node => node.Deliver())) continue;
+        foreach (var node in simulation.Nodes) node.ReloadFile(new QuorumOptions { Self = node.Id, Voters = [.. simulation.Nodes.Select(each => new Voter(each.Id, 1))], Lease = shorter });
+        foreach (var node in simulation.Nodes) node.OrderNext();
+        while (simulation.Nodes.Any(node => node.Deliver())) continue;
 
-        Assert.All(world.Nodes, node => Assert.Equal(Lease, node.Core!.Configuration.Active.Options.Lease));
-        var since = world.Now + TimeSpan.FromSeconds(10);
-        Confirm(world, 1, since);
-        Assert.Equal(since + shorter, LeaseOf(world, 1)!.QuorateUntil);
+        Assert.All(simulation.Nodes, node => Assert.Equal(Lease, node.Core!.Configuration.Active.Options.Lease));
+        var since = simulation.Now + TimeSpan.FromSeconds(10);
+        ConfirmRing(simulation, 1, since);
+        Assert.Equal(since + shorter, LeaseOf(simulation, 1)!.QuorateUntil);
     }
 }

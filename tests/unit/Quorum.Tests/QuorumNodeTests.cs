@@ -11,529 +11,529 @@ public sealed class QuorumNodeTests
     private static readonly NodeId Three = new(3);
 
     /// <summary>Creates a bootstrapped cluster whose nodes have just restarted with their saved state.</summary>
-    private static HistoryWorld World(int nodes, Func<QuorumOptions, QuorumOptions>? change = null)
+    private static QuorumSimulation CreateCluster(int nodes, Func<QuorumOptions, QuorumOptions>? change = null)
     {
-        var world = Strangers(nodes, change);
-        world.RestartFounded();
-        return world;
+        var simulation = CreateFreshCluster(nodes, change);
+        simulation.BootstrapAndRestart();
+        return simulation;
     }
 
     /// <summary>Creates a cluster whose nodes start for the first time, without saved state.</summary>
-    private static HistoryWorld Strangers(int nodes, Func<QuorumOptions, QuorumOptions>? change = null)
+    private static QuorumSimulation CreateFreshCluster(int nodes, Func<QuorumOptions, QuorumOptions>? change = null)
     {
         var voters = Enumerable.Range(1, nodes).Select(i => new Voter(new NodeId((ushort)i), 1)).ToList();
-        var world = new HistoryWorld(1, nodes, self => (change ?? (o => o))(new QuorumOptions { Self = self, Voters = voters }));
-        foreach (var node in world.Nodes) world.Start(node);
-        return world;
+        var simulation = new QuorumSimulation(1, nodes, self => (change ?? (o => o))(new QuorumOptions { Self = self, Voters = voters }));
+        foreach (var node in simulation.Nodes) simulation.Start(node);
+        return simulation;
     }
 
-    private static void Views(HistoryWorld world, params int[][] sides)
+    private static void FormViews(QuorumSimulation simulation, params int[][] partitions)
     {
-        world.Split([.. sides.Select(side => side.Select(id => world.Nodes[id - 1]).ToArray())]);
-        world.Quiesce();
+        simulation.Split([.. partitions.Select(partition => partition.Select(id => simulation.Nodes[id - 1]).ToArray())]);
+        simulation.Quiesce();
     }
 
-    private static QuorumState State(HistoryWorld world, int node) => world.Nodes[node - 1].Core!.State;
+    private static QuorumState State(QuorumSimulation simulation, int node) => simulation.Nodes[node - 1].Core!.State;
 
-    private static string? Ask(HistoryWorld world, int node, QuorumChange change)
+    private static string? RequestChange(QuorumSimulation simulation, int node, QuorumChange change)
     {
-        world.Nodes[node - 1].Change(change);
-        world.Quiesce();
-        return world.Nodes[node - 1].Done[(ulong)world.Nodes[node - 1].Asked];
-    }
-
-    [Fact]
-    public void The_reason_says_which_votes_count_and_who_is_missing()
-    {
-        var world = World(5);
-
-        Views(world, [1, 2, 3], [4, 5]);
-
-        Assert.Equal("3 of 5 votes, need 3; nodes 4 and 5 are missing", State(world, 1).Reason);
-        Assert.Equal("2 of 5 votes, need 3; nodes 1, 2 and 3 are missing", State(world, 4).Reason);
-        Assert.Equal((true, false), (State(world, 3).IsQuorate, State(world, 5).IsQuorate));
+        simulation.Nodes[node - 1].RequestChange(change);
+        simulation.Quiesce();
+        return simulation.Nodes[node - 1].ChangeResults[(ulong)simulation.Nodes[node - 1].RequestedChanges];
     }
 
     [Fact]
-    public void Who_was_given_up_and_is_back_counts_when_an_operator_vouches_for_the_others()
+    public void Quorum_reason_shows_the_vote_count_and_the_missing_nodes()
     {
-        var world = World(5, options => options with { Mode = QuorumMode.LastManStanding });
-        Views(world, [1, 2, 3, 4, 5]);
-        Views(world, [1, 2, 3], [4, 5]);
-        Views(world, [1, 2], [3], [4, 5]);
-        world.Stop(world.Nodes[1], losesDisk: false);
-        Views(world, [1, 3, 4, 5]);
-        Assert.False(State(world, 1).IsQuorate);
+        var simulation = CreateCluster(5);
 
-        Assert.Null(Ask(world, 1, new QuorumChange.SetExpected(4)));
+        FormViews(simulation, [1, 2, 3], [4, 5]);
 
-        Assert.Equal((true, 4UL), (State(world, 1).IsQuorate, State(world, 1).Votes));
+        Assert.Equal("3 of 5 votes, need 3; nodes 4 and 5 are missing", State(simulation, 1).Reason);
+        Assert.Equal("2 of 5 votes, need 3; nodes 1, 2 and 3 are missing", State(simulation, 4).Reason);
+        Assert.Equal((true, false), (State(simulation, 3).IsQuorate, State(simulation, 5).IsQuorate));
     }
 
     [Fact]
-    public void A_view_that_only_lost_members_is_decided_at_once_without_a_message()
+    public void Excluded_nodes_that_return_count_again_after_an_operator_sets_the_expected_votes()
     {
-        var world = World(5);
-        Views(world, [1, 2, 3, 4, 5]);
-        world.Split([[.. world.Nodes.Take(3)], [.. world.Nodes.Skip(3)]]);
+        var simulation = CreateCluster(5, options => options with { Mode = QuorumMode.LastManStanding });
+        FormViews(simulation, [1, 2, 3, 4, 5]);
+        FormViews(simulation, [1, 2, 3], [4, 5]);
+        FormViews(simulation, [1, 2], [3], [4, 5]);
+        simulation.Stop(simulation.Nodes[1], losesDisk: false);
+        FormViews(simulation, [1, 3, 4, 5]);
+        Assert.False(State(simulation, 1).IsQuorate);
 
-        foreach (var node in world.Nodes) node.Install();
+        Assert.Null(RequestChange(simulation, 1, new QuorumChange.SetExpected(4)));
 
-        Assert.All(world.Nodes, node => Assert.False(node.Core!.State.IsSynchronizing));
-        Assert.All(world.Nodes, node => Assert.Equal(node.Id.Value <= 3, node.Core!.State.IsQuorate));
-        Assert.All(world.Nodes, node => Assert.Empty(node.Log!.Messages));
+        Assert.Equal((true, 4UL), (State(simulation, 1).IsQuorate, State(simulation, 1).Votes));
     }
 
     [Fact]
-    public void Loss_is_told_at_once_and_gain_waits_for_all_reports()
+    public void View_that_only_lost_members_decides_quorum_immediately_without_messages()
     {
-        var world = World(5);
-        Views(world, [1, 2, 3], [4], [5]);
+        var simulation = CreateCluster(5);
+        FormViews(simulation, [1, 2, 3, 4, 5]);
+        simulation.Split([[.. simulation.Nodes.Take(3)], [.. simulation.Nodes.Skip(3)]]);
+
+        foreach (var node in simulation.Nodes) node.Install();
+
+        Assert.All(simulation.Nodes, node => Assert.False(node.Core!.State.IsSynchronizing));
+        Assert.All(simulation.Nodes, node => Assert.Equal(node.Id.Value <= 3, node.Core!.State.IsQuorate));
+        Assert.All(simulation.Nodes, node => Assert.Empty(node.Log!.Messages));
+    }
+
+    [Fact]
+    public void Quorum_loss_is_reported_immediately_but_a_gain_waits_for_all_member_reports()
+    {
+        var simulation = CreateCluster(5);
+        FormViews(simulation, [1, 2, 3], [4], [5]);
 
         // Node 1 leaves its majority and joins node 4, which makes two of five votes. Node 5 joins nodes 2 and 3.
-        world.Split([[world.Nodes[0], world.Nodes[3]], [world.Nodes[1], world.Nodes[2], world.Nodes[4]]]);
-        foreach (var node in world.Nodes) node.Install();
+        simulation.Split([[simulation.Nodes[0], simulation.Nodes[3]], [simulation.Nodes[1], simulation.Nodes[2], simulation.Nodes[4]]]);
+        foreach (var node in simulation.Nodes) node.Install();
 
-        Assert.False(State(world, 1).IsQuorate);
-        Assert.True(State(world, 1).IsSynchronizing);
-        Assert.True(State(world, 2).IsQuorate, "with three of five votes, node 2 should stay quorate until all reports have arrived");
-        Assert.False(State(world, 5).IsQuorate);
-        world.Quiesce();
-        Assert.Equal((false, true, true), (State(world, 1).IsQuorate, State(world, 2).IsQuorate, State(world, 5).IsQuorate));
+        Assert.False(State(simulation, 1).IsQuorate);
+        Assert.True(State(simulation, 1).IsSynchronizing);
+        Assert.True(State(simulation, 2).IsQuorate, "with three of five votes, node 2 should stay quorate until all reports have arrived");
+        Assert.False(State(simulation, 5).IsQuorate);
+        simulation.Quiesce();
+        Assert.Equal((false, true, true), (State(simulation, 1).IsQuorate, State(simulation, 2).IsQuorate, State(simulation, 5).IsQuorate));
     }
 
     [Fact]
     public void Votes_of_two_hundred_need_more_than_half_of_six_hundred()
     {
-        var world = World(3, o => o with { Voters = [new(One, 200), new(Two, 200), new(Three, 200)] });
+        var simulation = CreateCluster(3, o => o with { Voters = [new(One, 200), new(Two, 200), new(Three, 200)] });
 
-        Views(world, [1], [2, 3]);
+        FormViews(simulation, [1], [2, 3]);
 
-        Assert.Equal((false, 200UL, 301UL, 600UL), (State(world, 1).IsQuorate, State(world, 1).Votes, State(world, 1).Needed, State(world, 1).Expected));
-        Assert.True(State(world, 2).IsQuorate);
+        Assert.Equal((false, 200UL, 301UL, 600UL), (State(simulation, 1).IsQuorate, State(simulation, 1).Votes, State(simulation, 1).Needed, State(simulation, 1).Expected));
+        Assert.True(State(simulation, 2).IsQuorate);
     }
 
     [Fact]
-    public void Wait_for_all_holds_after_a_start_until_all_were_there_once()
+    public void Wait_for_all_withholds_quorum_after_startup_until_all_nodes_were_present_once()
     {
-        var world = World(3, o => o with { WaitForAll = true });
+        var simulation = CreateCluster(3, o => o with { WaitForAll = true });
 
-        Views(world, [1, 2], [3]);
-        Assert.False(State(world, 1).IsQuorate);
-        Assert.Contains("waiting for all", State(world, 1).Reason, StringComparison.Ordinal);
+        FormViews(simulation, [1, 2], [3]);
+        Assert.False(State(simulation, 1).IsQuorate);
+        Assert.Contains("waiting for all", State(simulation, 1).Reason, StringComparison.Ordinal);
 
-        Views(world, [1, 2, 3]);
-        Assert.True(State(world, 1).IsQuorate);
-        Views(world, [1, 2], [3]);
-        Assert.True(State(world, 1).IsQuorate);
+        FormViews(simulation, [1, 2, 3]);
+        Assert.True(State(simulation, 1).IsQuorate);
+        FormViews(simulation, [1, 2], [3]);
+        Assert.True(State(simulation, 1).IsQuorate);
     }
 
     [Fact]
-    public void After_losing_quorum_a_survivor_and_a_restarted_node_go_on_though_the_third_is_still_missing()
+    public void With_wait_for_all_a_survivor_and_a_restarted_node_regain_quorum_without_the_third()
     {
-        var world = World(3, o => o with { WaitForAll = true });
-        Views(world, [1, 2, 3]);
-        world.Stop(world.Nodes[1], losesDisk: false);
-        world.Stop(world.Nodes[2], losesDisk: false);
-        Views(world, [1]);
-        Assert.False(State(world, 1).IsQuorate);
+        var simulation = CreateCluster(3, o => o with { WaitForAll = true });
+        FormViews(simulation, [1, 2, 3]);
+        simulation.Stop(simulation.Nodes[1], losesDisk: false);
+        simulation.Stop(simulation.Nodes[2], losesDisk: false);
+        FormViews(simulation, [1]);
+        Assert.False(State(simulation, 1).IsQuorate);
 
-        world.Start(world.Nodes[1]);
-        Views(world, [1, 2]);
+        simulation.Start(simulation.Nodes[1]);
+        FormViews(simulation, [1, 2]);
 
-        Assert.True(State(world, 1).IsQuorate);
-        Assert.True(State(world, 2).IsQuorate);
+        Assert.True(State(simulation, 1).IsQuorate);
+        Assert.True(State(simulation, 2).IsQuorate);
     }
 
     [Fact]
-    public void Two_survivors_that_were_split_and_met_again_are_quorate_with_a_node_still_dead()
+    public void With_wait_for_all_two_partitioned_survivors_regain_quorum_without_the_third()
     {
-        var world = World(3, o => o with { WaitForAll = true });
-        Views(world, [1, 2, 3]);
-        Views(world, [1, 2], [3]);
-        Views(world, [1], [2], [3]);
-        Views(world, [1, 2], [3]);
+        var simulation = CreateCluster(3, o => o with { WaitForAll = true });
+        FormViews(simulation, [1, 2, 3]);
+        FormViews(simulation, [1, 2], [3]);
+        FormViews(simulation, [1], [2], [3]);
+        FormViews(simulation, [1, 2], [3]);
 
-        Assert.True(State(world, 1).IsQuorate);
+        Assert.True(State(simulation, 1).IsQuorate);
     }
 
     [Fact]
-    public void An_operator_can_waive_waiting_for_all()
+    public void Operator_can_cancel_wait_for_all()
     {
-        var world = World(3, o => o with { WaitForAll = true });
-        Views(world, [1, 2], [3]);
+        var simulation = CreateCluster(3, o => o with { WaitForAll = true });
+        FormViews(simulation, [1, 2], [3]);
 
-        Assert.Null(Ask(world, 2, new QuorumChange.CancelWaitForAll()));
+        Assert.Null(RequestChange(simulation, 2, new QuorumChange.CancelWaitForAll()));
 
-        Assert.True(State(world, 1).IsQuorate);
-        Assert.False(State(world, 3).IsQuorate);
+        Assert.True(State(simulation, 1).IsQuorate);
+        Assert.False(State(simulation, 3).IsQuorate);
     }
 
     [Fact]
-    public void In_two_node_mode_one_goes_on_alone_and_a_restarted_one_waits()
+    public void In_two_node_mode_the_survivor_keeps_quorum_and_an_isolated_restarted_node_waits()
     {
-        var world = World(2, o => o with { Mode = QuorumMode.TwoNode, WaitForAll = true });
-        world.ChecksUniqueness = false; // two-node mode is the exception documented in docs/operating/quorum.md
-        Views(world, [1, 2]);
-        world.Stop(world.Nodes[0], losesDisk: false);
-        Views(world, [2]);
-        Assert.True(State(world, 2).IsQuorate);
+        var simulation = CreateCluster(2, o => o with { Mode = QuorumMode.TwoNode, WaitForAll = true });
+        simulation.ChecksUniqueness = false; // two-node mode is the exception documented in docs/operating/quorum.md
+        FormViews(simulation, [1, 2]);
+        simulation.Stop(simulation.Nodes[0], losesDisk: false);
+        FormViews(simulation, [2]);
+        Assert.True(State(simulation, 2).IsQuorate);
 
-        world.Start(world.Nodes[0]);
-        Views(world, [1], [2]);
+        simulation.Start(simulation.Nodes[0]);
+        FormViews(simulation, [1], [2]);
 
-        Assert.Equal((false, true), (State(world, 1).IsQuorate, State(world, 2).IsQuorate));
+        Assert.Equal((false, true), (State(simulation, 1).IsQuorate, State(simulation, 2).IsQuorate));
     }
 
     [Fact]
-    public void A_node_that_starts_alone_goes_on_when_it_has_waited_long_enough_unless_it_knows_no_cluster()
+    public void Node_that_starts_alone_gains_quorum_after_the_start_wait_unless_it_has_no_saved_state()
     {
-        var world = World(2, o => o with { Mode = QuorumMode.TwoNode, WaitForAll = true, StartWait = TimeSpan.FromHours(1) });
-        world.ChecksUniqueness = false; // two-node mode is the exception documented in docs/operating/quorum.md
-        Views(world, [1, 2]);
-        foreach (var node in world.Nodes) world.Stop(node, losesDisk: node.Id.Value == 2);
-        foreach (var node in world.Nodes) world.Start(node);
-        Views(world, [1], [2]);
-        Assert.False(State(world, 1).IsQuorate);
+        var simulation = CreateCluster(2, o => o with { Mode = QuorumMode.TwoNode, WaitForAll = true, StartWait = TimeSpan.FromHours(1) });
+        simulation.ChecksUniqueness = false; // two-node mode is the exception documented in docs/operating/quorum.md
+        FormViews(simulation, [1, 2]);
+        foreach (var node in simulation.Nodes) simulation.Stop(node, losesDisk: node.Id.Value == 2);
+        foreach (var node in simulation.Nodes) simulation.Start(node);
+        FormViews(simulation, [1], [2]);
+        Assert.False(State(simulation, 1).IsQuorate);
 
-        foreach (var node in world.Nodes) node.Core!.OnTick(node.Core.NextDeadline, node);
-        world.Quiesce();
+        foreach (var node in simulation.Nodes) node.Core!.OnTick(node.Core.NextDeadline, node);
+        simulation.Quiesce();
 
-        Assert.Equal((true, false), (State(world, 1).IsQuorate, State(world, 2).IsQuorate));
+        Assert.Equal((true, false), (State(simulation, 1).IsQuorate, State(simulation, 2).IsQuorate));
     }
 
     [Fact]
-    public void Last_man_standing_walks_down_to_two_window_by_window()
+    public void Last_man_standing_lowers_the_expected_votes_after_each_window_down_to_two()
     {
-        var world = World(5, o => o with { Mode = QuorumMode.LastManStanding });
-        Views(world, [1, 2, 3, 4, 5]);
-        Views(world, [1, 2, 3], [4, 5]);
-        Assert.Equal(3UL, State(world, 1).Expected);
-        Views(world, [1, 2], [3], [4, 5]);
+        var simulation = CreateCluster(5, o => o with { Mode = QuorumMode.LastManStanding });
+        FormViews(simulation, [1, 2, 3, 4, 5]);
+        FormViews(simulation, [1, 2, 3], [4, 5]);
+        Assert.Equal(3UL, State(simulation, 1).Expected);
+        FormViews(simulation, [1, 2], [3], [4, 5]);
 
-        Assert.Equal((true, 2UL, 2UL), (State(world, 1).IsQuorate, State(world, 1).Needed, State(world, 1).Expected));
-        Views(world, [1], [2], [3, 4, 5]);
-        Assert.All(world.Nodes, node => Assert.False(node.Core!.State.IsQuorate));
-        Views(world, [1, 2, 3, 4, 5]);
-        Assert.Equal((true, 5UL), (State(world, 5).IsQuorate, State(world, 5).Expected));
+        Assert.Equal((true, 2UL, 2UL), (State(simulation, 1).IsQuorate, State(simulation, 1).Needed, State(simulation, 1).Expected));
+        FormViews(simulation, [1], [2], [3, 4, 5]);
+        Assert.All(simulation.Nodes, node => Assert.False(node.Core!.State.IsQuorate));
+        FormViews(simulation, [1, 2, 3, 4, 5]);
+        Assert.Equal((true, 5UL), (State(simulation, 5).IsQuorate, State(simulation, 5).Expected));
     }
 
     [Fact]
-    public void Last_man_standing_gives_nobody_up_before_its_window_has_passed()
+    public void Last_man_standing_excludes_no_node_before_its_window_has_passed()
     {
-        var world = World(5, o => o with { Mode = QuorumMode.LastManStanding, LastManStandingWindow = TimeSpan.FromSeconds(90) });
-        Views(world, [1, 2, 3, 4, 5]);
+        var simulation = CreateCluster(5, o => o with { Mode = QuorumMode.LastManStanding, LastManStandingWindow = TimeSpan.FromSeconds(90) });
+        FormViews(simulation, [1, 2, 3, 4, 5]);
 
-        Views(world, [1, 2, 3], [4, 5]);
-        Assert.Equal(5UL, State(world, 1).Expected);   // 60 s have passed
+        FormViews(simulation, [1, 2, 3], [4, 5]);
+        Assert.Equal(5UL, State(simulation, 1).Expected);   // 60 s have passed
 
-        world.Quiesce();
-        Assert.Equal(3UL, State(world, 1).Expected);   // 120 s have passed
+        simulation.Quiesce();
+        Assert.Equal(3UL, State(simulation, 1).Expected);   // 120 s have passed
     }
 
     [Fact]
-    public void Nodes_given_up_do_not_become_a_second_side_with_one_that_comes_over_to_them()
+    public void Excluded_nodes_do_not_gain_quorum_when_a_voting_node_joins_them()
     {
-        var world = World(5, o => o with { Mode = QuorumMode.LastManStanding });
-        Views(world, [1, 2, 3, 4, 5]);
-        Views(world, [1, 2, 3], [4, 5]);
+        var simulation = CreateCluster(5, o => o with { Mode = QuorumMode.LastManStanding });
+        FormViews(simulation, [1, 2, 3, 4, 5]);
+        FormViews(simulation, [1, 2, 3], [4, 5]);
 
-        Views(world, [1, 2], [3, 4, 5]);
+        FormViews(simulation, [1, 2], [3, 4, 5]);
 
-        Assert.Equal((true, false), (State(world, 1).IsQuorate, State(world, 3).IsQuorate));
-        Assert.Contains("nodes 4 and 5 are present but not counted", State(world, 3).Reason, StringComparison.Ordinal);
+        Assert.Equal((true, false), (State(simulation, 1).IsQuorate, State(simulation, 3).IsQuorate));
+        Assert.Contains("nodes 4 and 5 are present but not counted", State(simulation, 3).Reason, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void A_change_counts_only_when_it_is_on_the_disk_of_every_member()
+    public void Vote_change_is_committed_only_after_every_member_has_persisted_it()
     {
-        var world = World(3);
-        Views(world, [1, 2, 3]);
-        world.Nodes[0].Change(new QuorumChange.SetVotes(Three, 3));
-        world.Nodes[0].Order();
-        foreach (var node in world.Nodes) node.Deliver();
+        var simulation = CreateCluster(3);
+        FormViews(simulation, [1, 2, 3]);
+        simulation.Nodes[0].RequestChange(new QuorumChange.SetVotes(Three, 3));
+        simulation.Nodes[0].OrderNext();
+        foreach (var node in simulation.Nodes) node.Deliver();
 
-        foreach (var node in world.Nodes.Take(2)) node.EndWrite();
-        Settle(world);
-        Assert.All(world.Nodes, node => Assert.Equal(3UL, node.Core!.State.Expected));
-        Assert.Empty(world.Nodes[0].Done);
+        foreach (var node in simulation.Nodes.Take(2)) node.CompleteWrite();
+        DeliverAllMessages(simulation);
+        Assert.All(simulation.Nodes, node => Assert.Equal(3UL, node.Core!.State.Expected));
+        Assert.Empty(simulation.Nodes[0].ChangeResults);
 
-        world.Nodes[2].EndWrite();
-        Settle(world);
-        Assert.All(world.Nodes, node => Assert.Equal(5UL, node.Core!.State.Expected));
-        Assert.Null(world.Nodes[0].Done[1]);
+        simulation.Nodes[2].CompleteWrite();
+        DeliverAllMessages(simulation);
+        Assert.All(simulation.Nodes, node => Assert.Equal(5UL, node.Core!.State.Expected));
+        Assert.Null(simulation.Nodes[0].ChangeResults[1]);
     }
 
     /// <summary>Orders and delivers all pending messages, but does not complete any disk write.</summary>
-    private static void Settle(HistoryWorld world)
+    private static void DeliverAllMessages(QuorumSimulation simulation)
     {
         for (var isBusy = true; isBusy;)
         {
             isBusy = false;
-            foreach (var node in world.Nodes) isBusy |= node.Order() | node.Deliver();
+            foreach (var node in simulation.Nodes) isBusy |= node.OrderNext() | node.Deliver();
         }
     }
 
     [Fact]
-    public void A_node_that_forgot_what_it_agreed_to_does_not_make_a_second_side()
+    public void Node_that_lost_its_state_does_not_create_a_second_quorate_partition()
     {
-        var world = World(5, o => o with { Mode = QuorumMode.LastManStanding });
-        Views(world, [1, 2, 3, 4, 5]);
-        Views(world, [1, 2, 3], [4, 5]);
-        world.Stop(world.Nodes[2], losesDisk: true);
-        world.Start(world.Nodes[2]);
+        var simulation = CreateCluster(5, o => o with { Mode = QuorumMode.LastManStanding });
+        FormViews(simulation, [1, 2, 3, 4, 5]);
+        FormViews(simulation, [1, 2, 3], [4, 5]);
+        simulation.Stop(simulation.Nodes[2], losesDisk: true);
+        simulation.Start(simulation.Nodes[2]);
 
-        Views(world, [1, 2], [3, 4, 5]);
+        FormViews(simulation, [1, 2], [3, 4, 5]);
 
-        Assert.Equal((true, false), (State(world, 1).IsQuorate, State(world, 4).IsQuorate));
-        Assert.Contains("node 3 is present but not counted (no saved cluster state)", State(world, 4).Reason, StringComparison.Ordinal);
+        Assert.Equal((true, false), (State(simulation, 1).IsQuorate, State(simulation, 4).IsQuorate));
+        Assert.Contains("node 3 is present but not counted (no saved cluster state)", State(simulation, 4).Reason, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Clean_leavers_lower_the_expected_votes_down_to_the_barrier()
+    public void With_allow_downscale_clean_leaves_lower_the_expected_votes_to_the_configured_minimum()
     {
-        var world = World(5, o => o with { AllowDownscale = true, ExpectedVotes = 3 });
-        Views(world, [1, 2, 3, 4, 5]);
+        var simulation = CreateCluster(5, o => o with { AllowDownscale = true, ExpectedVotes = 3 });
+        FormViews(simulation, [1, 2, 3, 4, 5]);
         foreach (var leaver in new[] { 5, 4, 3 })
         {
-            world.Nodes[leaver - 1].SaidGoodbye = true;
-            world.Stop(world.Nodes[leaver - 1], losesDisk: false);
-            Views(world, [.. Enumerable.Range(1, leaver - 1)]);
-            Assert.True(State(world, 1).IsQuorate, State(world, 1).Reason);
-            Assert.Equal((ulong)Math.Max(leaver - 1, 3), State(world, 1).Expected);
+            simulation.Nodes[leaver - 1].AnnouncedLeave = true;
+            simulation.Stop(simulation.Nodes[leaver - 1], losesDisk: false);
+            FormViews(simulation, [.. Enumerable.Range(1, leaver - 1)]);
+            Assert.True(State(simulation, 1).IsQuorate, State(simulation, 1).Reason);
+            Assert.Equal((ulong)Math.Max(leaver - 1, 3), State(simulation, 1).Expected);
         }
     }
 
     [Fact]
-    public void A_crash_is_no_clean_leave()
+    public void With_allow_downscale_a_crash_does_not_lower_the_expected_votes()
     {
-        var world = World(5, o => o with { AllowDownscale = true });
-        Views(world, [1, 2, 3, 4, 5]);
-        world.Stop(world.Nodes[4], losesDisk: false);
+        var simulation = CreateCluster(5, o => o with { AllowDownscale = true });
+        FormViews(simulation, [1, 2, 3, 4, 5]);
+        simulation.Stop(simulation.Nodes[4], losesDisk: false);
 
-        Views(world, [1, 2, 3, 4]);
+        FormViews(simulation, [1, 2, 3, 4]);
 
-        Assert.Equal(5UL, State(world, 1).Expected);
+        Assert.Equal(5UL, State(simulation, 1).Expected);
     }
 
     [Fact]
-    public void Votes_set_while_running_count_everywhere_and_after_a_restart()
+    public void Votes_set_at_runtime_apply_on_all_nodes_and_survive_a_restart()
     {
-        var world = World(3);
-        Views(world, [1, 2, 3]);
+        var simulation = CreateCluster(3);
+        FormViews(simulation, [1, 2, 3]);
 
-        Assert.Null(Ask(world, 2, new QuorumChange.SetVotes(Three, 3)));
-        foreach (var node in world.Nodes) world.Stop(node, losesDisk: false);
-        foreach (var node in world.Nodes) world.Start(node);
-        Views(world, [1, 2], [3]);
+        Assert.Null(RequestChange(simulation, 2, new QuorumChange.SetVotes(Three, 3)));
+        foreach (var node in simulation.Nodes) simulation.Stop(node, losesDisk: false);
+        foreach (var node in simulation.Nodes) simulation.Start(node);
+        FormViews(simulation, [1, 2], [3]);
 
-        Assert.Equal((false, true, 5UL), (State(world, 1).IsQuorate, State(world, 3).IsQuorate, State(world, 3).Expected));
+        Assert.Equal((false, true, 5UL), (State(simulation, 1).IsQuorate, State(simulation, 3).IsQuorate, State(simulation, 3).Expected));
     }
 
     [Fact]
-    public void Changes_that_would_do_harm_are_refused_with_a_sentence()
+    public void Invalid_or_harmful_vote_changes_are_refused_with_a_reason()
     {
-        var world = World(5);
-        Views(world, [1, 2, 3], [4, 5]);
+        var simulation = CreateCluster(5);
+        FormViews(simulation, [1, 2, 3], [4, 5]);
 
-        Assert.Contains("lower than the 3", Ask(world, 1, new QuorumChange.SetExpected(2)), StringComparison.Ordinal);
-        Assert.Contains("would lose quorum", Ask(world, 1, new QuorumChange.SetExpected(7)), StringComparison.Ordinal);
-        Assert.Contains("would lose quorum", Ask(world, 1, new QuorumChange.SetVotes(One, 0)), StringComparison.Ordinal);
-        Assert.Contains("not configured", Ask(world, 1, new QuorumChange.SetVotes(new NodeId(9), 1)), StringComparison.Ordinal);
-        Assert.Contains("exceed the limit", Ask(world, 1, new QuorumChange.SetVotes(One, ulong.MaxValue)), StringComparison.Ordinal);
-        Assert.Contains("exceed the limit", Ask(world, 1, new QuorumChange.SetExpected(ulong.MaxValue)), StringComparison.Ordinal);
-        Assert.Contains("cannot be changed without quorum", Ask(world, 4, new QuorumChange.SetVotes(One, 0)), StringComparison.Ordinal);
+        Assert.Contains("lower than the 3", RequestChange(simulation, 1, new QuorumChange.SetExpected(2)), StringComparison.Ordinal);
+        Assert.Contains("would lose quorum", RequestChange(simulation, 1, new QuorumChange.SetExpected(7)), StringComparison.Ordinal);
+        Assert.Contains("would lose quorum", RequestChange(simulation, 1, new QuorumChange.SetVotes(One, 0)), StringComparison.Ordinal);
+        Assert.Contains("not configured", RequestChange(simulation, 1, new QuorumChange.SetVotes(new NodeId(9), 1)), StringComparison.Ordinal);
+        Assert.Contains("exceed the limit", RequestChange(simulation, 1, new QuorumChange.SetVotes(One, ulong.MaxValue)), StringComparison.Ordinal);
+        Assert.Contains("exceed the limit", RequestChange(simulation, 1, new QuorumChange.SetExpected(ulong.MaxValue)), StringComparison.Ordinal);
+        Assert.Contains("cannot be changed without quorum", RequestChange(simulation, 4, new QuorumChange.SetVotes(One, 0)), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void An_operator_who_lowers_the_expected_votes_of_a_minority_takes_it_up_and_the_others_return_to_it()
+    public void Lowering_expected_votes_makes_a_minority_quorate_and_ends_when_the_other_nodes_return()
     {
-        var world = World(5);
-        Views(world, [1, 2, 3, 4, 5]);
-        foreach (var lost in world.Nodes.Skip(2)) world.Stop(lost, losesDisk: false);
-        Views(world, [1, 2]);
-        Assert.False(State(world, 1).IsQuorate);
+        var simulation = CreateCluster(5);
+        FormViews(simulation, [1, 2, 3, 4, 5]);
+        foreach (var lost in simulation.Nodes.Skip(2)) simulation.Stop(lost, losesDisk: false);
+        FormViews(simulation, [1, 2]);
+        Assert.False(State(simulation, 1).IsQuorate);
 
-        Assert.Null(Ask(world, 1, new QuorumChange.SetExpected(2)));
-        Assert.Equal((true, 2UL), (State(world, 2).IsQuorate, State(world, 2).Expected));
+        Assert.Null(RequestChange(simulation, 1, new QuorumChange.SetExpected(2)));
+        Assert.Equal((true, 2UL), (State(simulation, 2).IsQuorate, State(simulation, 2).Expected));
 
-        foreach (var lost in world.Nodes.Skip(2)) world.Start(lost);
-        Views(world, [1, 2, 3, 4, 5]);
-        Assert.Equal((true, 5UL, 3UL), (State(world, 5).IsQuorate, State(world, 5).Expected, State(world, 5).Needed));
-        Views(world, [1, 2], [3, 4, 5]);
-        Assert.Equal((false, true), (State(world, 1).IsQuorate, State(world, 3).IsQuorate));
+        foreach (var lost in simulation.Nodes.Skip(2)) simulation.Start(lost);
+        FormViews(simulation, [1, 2, 3, 4, 5]);
+        Assert.Equal((true, 5UL, 3UL), (State(simulation, 5).IsQuorate, State(simulation, 5).Expected, State(simulation, 5).Needed));
+        FormViews(simulation, [1, 2], [3, 4, 5]);
+        Assert.Equal((false, true), (State(simulation, 1).IsQuorate, State(simulation, 3).IsQuorate));
     }
 
     [Fact]
-    public void A_change_asked_for_with_quorum_overrides_nothing_once_quorum_is_lost()
+    public void Change_requested_with_quorum_does_not_become_an_override_after_quorum_is_lost()
     {
-        var world = World(5);
-        Views(world, [1, 2, 3, 4, 5]);
-        world.Nodes[0].Change(new QuorumChange.SetExpected(5));
-        Views(world, [1, 2], [3, 4, 5]);
+        var simulation = CreateCluster(5);
+        FormViews(simulation, [1, 2, 3, 4, 5]);
+        simulation.Nodes[0].RequestChange(new QuorumChange.SetExpected(5));
+        FormViews(simulation, [1, 2], [3, 4, 5]);
 
-        Assert.Contains("quorum was lost after this change was requested", world.Nodes[0].Done[1], StringComparison.Ordinal);
-        Assert.False(State(world, 1).IsQuorate);
+        Assert.Contains("quorum was lost after this change was requested", simulation.Nodes[0].ChangeResults[1], StringComparison.Ordinal);
+        Assert.False(State(simulation, 1).IsQuorate);
     }
 
     [Fact]
     public void Highest_expected_votes_are_remembered_across_restarts()
     {
-        var world = World(3, o => o with { TrackExpectedVotes = true });
-        Views(world, [1, 2, 3]);
+        var simulation = CreateCluster(3, o => o with { TrackExpectedVotes = true });
+        FormViews(simulation, [1, 2, 3]);
 
-        Assert.Equal(3UL, world.Nodes[0].Durable!.HighestExpected);
+        Assert.Equal(3UL, simulation.Nodes[0].Durable!.HighestExpected);
         var smaller = new QuorumOptions { Self = One, Voters = [new(One, 1)], TrackExpectedVotes = true };
-        var verdict = QuorumRule.Decide(new QuorumInput(smaller, world.Nodes[0].Durable!, [new PresentNode(One, false, false, false)], false));
-        Assert.Equal((false, 3UL), (verdict.IsQuorate, verdict.Expected));
+        var decision = QuorumRule.Decide(new QuorumInput(smaller, simulation.Nodes[0].Durable!, [new PresentNode(One, false, false, false)], false));
+        Assert.Equal((false, 3UL), (decision.IsQuorate, decision.Expected));
     }
 
     [Fact]
-    public void A_new_file_brings_back_no_more_tracked_votes_than_were_expected_until_then()
+    public void Configuration_reload_does_not_raise_tracked_expected_votes_to_an_earlier_peak()
     {
-        var world = World(3, o => o with { TrackExpectedVotes = true });
-        Views(world, [1, 2, 3]);
-        Assert.Null(Ask(world, 1, new QuorumChange.SetExpected(4)));
-        Assert.Null(Ask(world, 1, new QuorumChange.SetVotes(One, 6)));
-        Assert.Null(Ask(world, 1, new QuorumChange.SetVotes(One, 1)));
-        Assert.Equal(4UL, State(world, 1).Expected);
+        var simulation = CreateCluster(3, o => o with { TrackExpectedVotes = true });
+        FormViews(simulation, [1, 2, 3]);
+        Assert.Null(RequestChange(simulation, 1, new QuorumChange.SetExpected(4)));
+        Assert.Null(RequestChange(simulation, 1, new QuorumChange.SetVotes(One, 6)));
+        Assert.Null(RequestChange(simulation, 1, new QuorumChange.SetVotes(One, 1)));
+        Assert.Equal(4UL, State(simulation, 1).Expected);
 
-        foreach (var node in world.Nodes) node.Read(new QuorumOptions { Self = node.Id, Voters = [new(One, 1), new(Two, 1), new(Three, 2)], TrackExpectedVotes = true });
-        world.Quiesce();
+        foreach (var node in simulation.Nodes) node.ReloadFile(new QuorumOptions { Self = node.Id, Voters = [new(One, 1), new(Two, 1), new(Three, 2)], TrackExpectedVotes = true });
+        simulation.Quiesce();
 
-        Assert.Equal("", world.Nodes[0].Core!.Configuration.WaitReason);
-        Assert.Equal((4UL, 4UL), (State(world, 1).Votes, State(world, 1).Expected));
+        Assert.Equal("", simulation.Nodes[0].Core!.Configuration.WaitReason);
+        Assert.Equal((4UL, 4UL), (State(simulation, 1).Votes, State(simulation, 1).Expected));
     }
 
     [Fact]
-    public void Expected_votes_that_are_tracked_stop_nobody_who_broke_up_before_it_was_agreed_who_counts()
+    public void Tracked_expected_votes_do_not_block_quorum_if_the_first_view_splits_before_bootstrap_ends()
     {
-        var world = Strangers(3, o => o with { TrackExpectedVotes = true, Voters = o.Self == Three ? [new(One, 1)] : o.Voters });
-        world.Split([[.. world.Nodes]]);
-        foreach (var node in world.Nodes) node.Install();
-        while (world.Nodes.Any(static node => node.Order() || node.Deliver())) { }   // no disk write has completed yet
-        Assert.True(State(world, 1).IsQuorate);
+        var simulation = CreateFreshCluster(3, o => o with { TrackExpectedVotes = true, Voters = o.Self == Three ? [new(One, 1)] : o.Voters });
+        simulation.Split([[.. simulation.Nodes]]);
+        foreach (var node in simulation.Nodes) node.Install();
+        while (simulation.Nodes.Any(static node => node.OrderNext() || node.Deliver())) { }   // no disk write has completed yet
+        Assert.True(State(simulation, 1).IsQuorate);
 
-        Views(world, [1, 2], [3]);
+        FormViews(simulation, [1, 2], [3]);
 
-        Assert.True(State(world, 1).IsQuorate, State(world, 1).Reason);
-        Assert.Equal(3UL, world.Nodes[0].Durable!.HighestExpected);   // recorded, because the node was in a primary view
+        Assert.True(State(simulation, 1).IsQuorate, State(simulation, 1).Reason);
+        Assert.Equal(3UL, simulation.Nodes[0].Durable!.HighestExpected);   // recorded, because the node was in a primary view
     }
 
     [Fact]
-    public void A_change_does_not_end_without_the_witness_because_its_votes_were_lost_meanwhile()
+    public void Pending_change_does_not_restore_quorum_after_the_witness_votes_are_lost()
     {
-        var world = World(2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
-        Views(world, [1], [2]);
-        var node = world.Nodes[0];
-        node.Core!.OnWitness(world.Now, new WitnessResponse(State(world, 1).View!.Id.Ring, true, 2, "chosen"), node);
-        world.Quiesce();
-        Assert.True(State(world, 1).IsQuorate);
+        var simulation = CreateCluster(2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
+        FormViews(simulation, [1], [2]);
+        var node = simulation.Nodes[0];
+        node.Core!.OnWitness(simulation.Now, new WitnessResponse(State(simulation, 1).View!.Id.Ring, true, 2, "chosen"), node);
+        simulation.Quiesce();
+        Assert.True(State(simulation, 1).IsQuorate);
 
-        node.Change(new QuorumChange.SetVotes(One, 3));
-        while (node.Order() | node.Deliver()) { }   // the change is pending and not persisted yet
-        node.Core.OnWitness(world.Now, null, node);
-        while (node.Order() | node.Deliver()) { }
-        Assert.False(State(world, 1).IsQuorate);
-        world.Quiesce();
+        node.RequestChange(new QuorumChange.SetVotes(One, 3));
+        while (node.OrderNext() | node.Deliver()) { }   // the change is pending and not persisted yet
+        node.Core.OnWitness(simulation.Now, null, node);
+        while (node.OrderNext() | node.Deliver()) { }
+        Assert.False(State(simulation, 1).IsQuorate);
+        simulation.Quiesce();
 
-        Assert.False(State(world, 1).IsQuorate, State(world, 1).Reason);
+        Assert.False(State(simulation, 1).IsQuorate, State(simulation, 1).Reason);
     }
 
     [Fact]
-    public void What_one_witness_granted_does_not_count_as_the_votes_of_the_next()
+    public void Grant_from_a_replaced_witness_does_not_count_for_the_new_witness()
     {
-        var world = World(2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1, WitnessName = "a:1" });
-        Views(world, [1, 2]);
+        var simulation = CreateCluster(2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1, WitnessName = "a:1" });
+        FormViews(simulation, [1, 2]);
         void Grant()
         {
-            world.Nodes[0].Core!.OnWitness(world.Now, new WitnessResponse(State(world, 1).View!.Id.Ring, true, 2, "chosen"), world.Nodes[0]);
-            world.Quiesce();
+            simulation.Nodes[0].Core!.OnWitness(simulation.Now, new WitnessResponse(State(simulation, 1).View!.Id.Ring, true, 2, "chosen"), simulation.Nodes[0]);
+            simulation.Quiesce();
         }
 
         Grant();
-        Assert.Equal(3UL, State(world, 1).Votes);
+        Assert.Equal(3UL, State(simulation, 1).Votes);
 
-        foreach (var node in world.Nodes)
+        foreach (var node in simulation.Nodes)
         {
-            var rules = node.Core!.Configuration.Active.Options;
-            node.Core.OnFileRead(world.Now, new VoterSet(rules with { WitnessName = "b:1" }, ""), "", node);
+            var activeOptions = node.Core!.Configuration.Active.Options;
+            node.Core.OnFileRead(simulation.Now, new VoterSet(activeOptions with { WitnessName = "b:1" }, ""), "", node);
         }
 
-        world.Quiesce();
-        Assert.Equal(("b:1", 2UL), (world.Nodes[0].Core!.Configuration.Active.Options.WitnessName, State(world, 1).Votes));
+        simulation.Quiesce();
+        Assert.Equal(("b:1", 2UL), (simulation.Nodes[0].Core!.Configuration.Active.Options.WitnessName, State(simulation, 1).Votes));
 
-        world.Nodes[0].Core!.OnWitness(world.Now, null, world.Nodes[0]);   // the session with the old witness ends
+        simulation.Nodes[0].Core!.OnWitness(simulation.Now, null, simulation.Nodes[0]);   // the session with the old witness ends
         Grant();
-        Assert.Equal(3UL, State(world, 1).Votes);
+        Assert.Equal(3UL, State(simulation, 1).Votes);
     }
 
     [Fact]
-    public void Two_changes_that_do_not_know_of_each_other_have_different_numbers()
+    public void Independent_changes_in_different_partitions_get_different_voting_numbers()
     {
-        var world = World(2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
-        Views(world, [1], [2]);
-        foreach (var (node, grant) in new[] { (world.Nodes[0], 2UL), (world.Nodes[1], 3UL) })
+        var simulation = CreateCluster(2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
+        FormViews(simulation, [1], [2]);
+        foreach (var (node, grant) in new[] { (simulation.Nodes[0], 2UL), (simulation.Nodes[1], 3UL) })
         {
-            node.Core!.OnWitness(world.Now, new WitnessResponse(node.Core.State.View!.Id.Ring, true, grant, "chosen"), node);
-            while (node.Order() | node.Deliver() | node.EndWrite()) { }
-            node.Change(new QuorumChange.SetVotes(node.Id, 3));
-            while (node.Order() | node.Deliver() | node.EndWrite()) { }   // the witness never learns of the change
-            node.Core.OnWitness(world.Now, null, node);
-            while (node.Order() | node.Deliver() | node.EndWrite()) { }
+            node.Core!.OnWitness(simulation.Now, new WitnessResponse(node.Core.State.View!.Id.Ring, true, grant, "chosen"), node);
+            while (node.OrderNext() | node.Deliver() | node.CompleteWrite()) { }
+            node.RequestChange(new QuorumChange.SetVotes(node.Id, 3));
+            while (node.OrderNext() | node.Deliver() | node.CompleteWrite()) { }   // the witness never learns of the change
+            node.Core.OnWitness(simulation.Now, null, node);
+            while (node.OrderNext() | node.Deliver() | node.CompleteWrite()) { }
         }
 
-        Assert.NotEqual(world.Nodes[0].Durable!.Pending[^1].Number, world.Nodes[1].Durable!.Pending[^1].Number);
+        Assert.NotEqual(simulation.Nodes[0].Durable!.Pending[^1].Number, simulation.Nodes[1].Durable!.Pending[^1].Number);
     }
 
     [Fact]
-    public void A_change_begun_with_the_votes_of_the_witness_ends_when_the_witness_has_its_number_on_disk()
+    public void Change_that_relies_on_the_witness_commits_once_the_witness_has_persisted_its_number()
     {
-        var world = World(2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
-        Views(world, [1], [2]);
-        var node = world.Nodes[0];
-        node.Core!.OnWitness(world.Now, new WitnessResponse(node.Core.State.View!.Id.Ring, true, 2, "chosen"), node);
-        world.Quiesce();
-        node.Change(new QuorumChange.SetVotes(node.Id, 3));
-        world.Quiesce();
+        var simulation = CreateCluster(2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
+        FormViews(simulation, [1], [2]);
+        var node = simulation.Nodes[0];
+        node.Core!.OnWitness(simulation.Now, new WitnessResponse(node.Core.State.View!.Id.Ring, true, 2, "chosen"), node);
+        simulation.Quiesce();
+        node.RequestChange(new QuorumChange.SetVotes(node.Id, 3));
+        simulation.Quiesce();
         var number = Assert.Single(node.Durable!.Pending).Number;
 
         node.Core.OnWitnessVotingNumber(number - 1, node);
-        world.Quiesce();
+        simulation.Quiesce();
         Assert.Single(node.Durable!.Pending);
 
         node.Core.OnWitnessVotingNumber(number, node);
-        world.Quiesce();
+        simulation.Quiesce();
         Assert.Empty(node.Durable!.Pending);
         Assert.Equal(number, node.Durable.Voting.Number);
     }
 
     [Fact]
-    public void The_witness_counts_while_a_present_member_holds_its_grant_for_this_ring()
+    public void Witness_votes_count_only_while_a_member_holds_a_grant_for_the_current_ring()
     {
-        var world = World(2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
-        Views(world, [1], [2]);
-        var (node, ring) = (world.Nodes[0], world.Nodes[0].Log!.Id);
+        var simulation = CreateCluster(2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
+        FormViews(simulation, [1], [2]);
+        var (node, ring) = (simulation.Nodes[0], simulation.Nodes[0].Log!.Id);
 
-        node.Core!.OnWitness(world.Now, new WitnessResponse(RingId.None, true, 1, "of another ring"), node);
-        world.Quiesce();
-        Assert.False(State(world, 1).IsQuorate);
-        node.Core.OnWitness(world.Now, new WitnessResponse(ring, true, 2, "chosen"), node);
-        world.Quiesce();
-        Assert.Equal((true, true, 2UL), (State(world, 1).IsQuorate, State(world, 1).WitnessGranted, State(world, 1).Votes));
-        node.Core.OnWitness(world.Now, null, node);
-        world.Quiesce();
-        Assert.False(State(world, 1).IsQuorate);
-        Assert.Contains("witness's votes (1) are not granted", State(world, 1).Reason, StringComparison.Ordinal);
+        node.Core!.OnWitness(simulation.Now, new WitnessResponse(RingId.None, true, 1, "of another ring"), node);
+        simulation.Quiesce();
+        Assert.False(State(simulation, 1).IsQuorate);
+        node.Core.OnWitness(simulation.Now, new WitnessResponse(ring, true, 2, "chosen"), node);
+        simulation.Quiesce();
+        Assert.Equal((true, true, 2UL), (State(simulation, 1).IsQuorate, State(simulation, 1).WitnessGranted, State(simulation, 1).Votes));
+        node.Core.OnWitness(simulation.Now, null, node);
+        simulation.Quiesce();
+        Assert.False(State(simulation, 1).IsQuorate);
+        Assert.Contains("witness's votes (1) are not granted", State(simulation, 1).Reason, StringComparison.Ordinal);
     }
 
     [Fact]
     public void Malformed_messages_are_counted_and_change_nothing()
     {
-        var world = World(1);
-        Views(world, [1]);
-        var (node, random) = (world.Nodes[0], new Random(7));
-        var before = State(world, 1);
+        var simulation = CreateCluster(1);
+        FormViews(simulation, [1]);
+        var (node, random) = (simulation.Nodes[0], new Random(7));
+        var before = State(simulation, 1);
         var ring = node.Log!.Id;
 
         for (var i = 0; i < 20_000; i++)
@@ -542,40 +542,40 @@ public sealed class QuorumNodeTests
             random.NextBytes(payload);
             if (payload.Length > 0) payload[0] = (byte)random.Next(6);
             if (payload.Length > 2 && random.Next(2) == 0) BitConverter.TryWriteBytes(payload.AsSpan(1), ring.Representative.Value);
-            node.Core!.OnMessage(world.Now, new Delivery(ring, new Seq(1), 0, One, 1, 0, DeliveryLevel.Agreed, 1), payload, node);
+            node.Core!.OnMessage(simulation.Now, new Delivery(ring, new Seq(1), 0, One, 1, 0, DeliveryLevel.Agreed, 1), payload, node);
         }
 
         Assert.True(node.Core!.MalformedCount > 10_000);
-        Assert.Equal(before.Reason, State(world, 1).Reason);
+        Assert.Equal(before.Reason, State(simulation, 1).Reason);
     }
 
     [Fact]
-    public void Nodes_without_a_record_wait_until_all_were_there_once_or_an_operator_speaks()
+    public void Nodes_without_saved_state_wait_for_all_nodes_unless_an_operator_cancels_the_wait()
     {
-        var world = Strangers(3);
+        var simulation = CreateFreshCluster(3);
 
-        Views(world, [1, 2], [3]);
-        Assert.Equal("0 of 3 votes, need 2; node 3 is missing; nodes 1 and 2 are present but not counted (no saved cluster state)", State(world, 1).Reason);
-        Assert.Contains("no-record", State(world, 1).Flags);
+        FormViews(simulation, [1, 2], [3]);
+        Assert.Equal("0 of 3 votes, need 2; node 3 is missing; nodes 1 and 2 are present but not counted (no saved cluster state)", State(simulation, 1).Reason);
+        Assert.Contains("no-record", State(simulation, 1).Flags);
 
-        Assert.Null(Ask(world, 2, new QuorumChange.CancelWaitForAll()));
-        Assert.True(State(world, 1).IsQuorate);
-        Assert.False(State(world, 3).IsQuorate);
+        Assert.Null(RequestChange(simulation, 2, new QuorumChange.CancelWaitForAll()));
+        Assert.True(State(simulation, 1).IsQuorate);
+        Assert.False(State(simulation, 3).IsQuorate);
     }
 
     [Fact]
-    public void A_node_without_a_record_counts_as_soon_as_a_quorate_side_has_it()
+    public void Node_without_saved_state_counts_once_it_has_joined_a_quorate_partition()
     {
-        var world = World(3);
-        Views(world, [1, 2, 3]);
-        world.Stop(world.Nodes[2], losesDisk: true);
-        Views(world, [1, 2]);
-        world.Start(world.Nodes[2]);
-        Views(world, [1, 2, 3]);
+        var simulation = CreateCluster(3);
+        FormViews(simulation, [1, 2, 3]);
+        simulation.Stop(simulation.Nodes[2], losesDisk: true);
+        FormViews(simulation, [1, 2]);
+        simulation.Start(simulation.Nodes[2]);
+        FormViews(simulation, [1, 2, 3]);
 
-        Views(world, [1], [2, 3]);
+        FormViews(simulation, [1], [2, 3]);
 
-        Assert.True(State(world, 3).IsQuorate);
+        Assert.True(State(simulation, 3).IsQuorate);
     }
 
     [Fact]
@@ -583,39 +583,39 @@ public sealed class QuorumNodeTests
     {
         Voter[] all = [new(One, 1), new(Two, 1), new(Three, 1)];
         Voter[] first = [new(One, 1)];
-        var world = new HistoryWorld(1, 3, self => new QuorumOptions { Self = self, Voters = self == One ? first : all });
-        world.Start(world.Nodes[0]);
-        Views(world, [1]);
-        world.Start(world.Nodes[1]);
-        world.Start(world.Nodes[2]);
-        Views(world, [1], [2, 3]);
-        Assert.Equal((true, false), (State(world, 1).IsQuorate, State(world, 2).IsQuorate));
+        var simulation = new QuorumSimulation(1, 3, self => new QuorumOptions { Self = self, Voters = self == One ? first : all });
+        simulation.Start(simulation.Nodes[0]);
+        FormViews(simulation, [1]);
+        simulation.Start(simulation.Nodes[1]);
+        simulation.Start(simulation.Nodes[2]);
+        FormViews(simulation, [1], [2, 3]);
+        Assert.Equal((true, false), (State(simulation, 1).IsQuorate, State(simulation, 2).IsQuorate));
 
         // Node 1 can form a view with the new nodes only after it has read the new file.
-        world.Nodes[0].Read(new QuorumOptions { Self = One, Voters = all });
-        world.Quiesce();
-        var waits = world.Nodes[0].Core!.Configuration;
-        Assert.Equal((1, 1), (waits.Active.Options.Voters.Count, waits.Upcoming.Count));
-        Assert.Equal("all members have the same new configuration file, but they would not have quorum under it: 1 of 3 votes, need 2; nodes 2 and 3 are missing", waits.WaitReason);
+        simulation.Nodes[0].ReloadFile(new QuorumOptions { Self = One, Voters = all });
+        simulation.Quiesce();
+        var configuration = simulation.Nodes[0].Core!.Configuration;
+        Assert.Equal((1, 1), (configuration.Active.Options.Voters.Count, configuration.Upcoming.Count));
+        Assert.Equal("all members have the same new configuration file, but they would not have quorum under it: 1 of 3 votes, need 2; nodes 2 and 3 are missing", configuration.WaitReason);
 
-        Views(world, [1, 2, 3]);
-        Assert.All(world.Nodes, node => Assert.Equal((true, 3, ""), (node.Core!.State.IsQuorate, node.Core.Configuration.Active.Options.Voters.Count, node.Core.Configuration.WaitReason)));
-        Views(world, [1], [2, 3]);
-        Assert.Equal((false, true), (State(world, 1).IsQuorate, State(world, 2).IsQuorate));
+        FormViews(simulation, [1, 2, 3]);
+        Assert.All(simulation.Nodes, node => Assert.Equal((true, 3, ""), (node.Core!.State.IsQuorate, node.Core.Configuration.Active.Options.Voters.Count, node.Core.Configuration.WaitReason)));
+        FormViews(simulation, [1], [2, 3]);
+        Assert.Equal((false, true), (State(simulation, 1).IsQuorate, State(simulation, 2).IsQuorate));
     }
 
     [Fact]
-    public void A_record_survives_its_own_encoding_and_no_shorter_or_longer_one_is_taken()
+    public void Quorum_record_round_trips_and_rejects_other_lengths_except_the_older_format()
     {
-        var electorate = new VoterSet(new QuorumOptions { Self = default, Voters = [new(One, 1), new(Two, 1)] }, "the file");
-        var terms = new VotingConfiguration(3, [new(One, 5), new(Three, 0)], [Two], 7, [One, Three]) { VoterSet = electorate };
-        var record = new QuorumRecord(9, [One, Two], terms, [terms with { Number = 4, Excluded = [] }], 11);
+        var voterSet = new VoterSet(new QuorumOptions { Self = default, Voters = [new(One, 1), new(Two, 1)] }, "the file");
+        var voting = new VotingConfiguration(3, [new(One, 5), new(Three, 0)], [Two], 7, [One, Three]) { VoterSet = voterSet };
+        var record = new QuorumRecord(9, [One, Two], voting, [voting with { Number = 4, Excluded = [] }], 11);
         var bytes = record.Encode();
 
         Assert.Equal(bytes, QuorumRecord.Decode(bytes)!.Encode());
-        Assert.Equal(electorate, QuorumRecord.Decode(bytes)!.Voting.VoterSet);
-        var taken = Enumerable.Range(0, bytes.Length).Where(length => QuorumRecord.Decode(bytes.AsSpan(0, length)) is not null);
-        Assert.Null(QuorumRecord.Decode(bytes.AsSpan(0, Assert.Single(taken)))!.Voting.VoterSet);   // the only valid prefix is the older format, which has no voter set
+        Assert.Equal(voterSet, QuorumRecord.Decode(bytes)!.Voting.VoterSet);
+        var decodableLengths = Enumerable.Range(0, bytes.Length).Where(length => QuorumRecord.Decode(bytes.AsSpan(0, length)) is not null);
+        Assert.Null(QuorumRecord.Decode(bytes.AsSpan(0, Assert.Single(decodableLengths)))!.Voting.VoterSet);   // the only valid prefix is the older format, which has no voter set
         Assert.Null(QuorumRecord.Decode([.. bytes, 0]));
     }
 }

@@ -7,25 +7,25 @@ namespace Membership.Quorum.Tests;
 public sealed class RecordedTests
 {
     [Fact]
-    public void Messages_and_records_of_quorum_are_those_of_older_versions()
+    public void Protocol_version_0_messages_and_records_match_the_bytes_of_the_older_release()
     {
         Voter[] voters = [new(new(1), 1), new(new(2), 1), new(new(3), 2), new(new(4), 1)];
         QuorumOptions Options(NodeId self) => new() { Self = self, Voters = voters, TieBreaker = TieBreakerKind.Lowest, AllowDownscale = true, Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1, WitnessName = "w" };
-        var world = new HistoryWorld(1, 4, Options);
-        foreach (var node in world.Nodes) node.KnowsRules = 0;
-        foreach (var node in world.Nodes) world.Start(node);
-        world.RestartFounded();
-        world.Split([[.. world.Nodes]]);
-        world.Quiesce();
-        world.Nodes[0].Change(new QuorumChange.SetVotes(new(2), 3));
-        world.Nodes[1].Change(new QuorumChange.SetExpected(9));
-        world.Quiesce();
-        world.Split([[.. world.Nodes.Take(3)], [world.Nodes[3]]]);
-        world.Quiesce();
-        foreach (var node in world.Nodes) node.Read(Options(node.Id) with { Mode = QuorumMode.LastManStanding });
-        world.Split([[.. world.Nodes]]);
-        world.Quiesce();
+        var simulation = new QuorumSimulation(1, 4, Options);
+        foreach (var node in simulation.Nodes) node.SupportedProtocolVersion = 0;
+        foreach (var node in simulation.Nodes) simulation.Start(node);
+        simulation.BootstrapAndRestart();
+        simulation.Split([[.. simulation.Nodes]]);
+        simulation.Quiesce();
+        simulation.Nodes[0].RequestChange(new QuorumChange.SetVotes(new(2), 3));
+        simulation.Nodes[1].RequestChange(new QuorumChange.SetExpected(9));
+        simulation.Quiesce();
+        simulation.Split([[.. simulation.Nodes.Take(3)], [simulation.Nodes[3]]]);
+        simulation.Quiesce();
+        foreach (var node in simulation.Nodes) node.ReloadFile(Options(node.Id) with { Mode = QuorumMode.LastManStanding });
+        simulation.Split([[.. simulation.Nodes]]);
+        simulation.Quiesce();
 
-        Recorded.AreEqual(world.Said);
+        Recorded.AreEqual(simulation.ByteLog);
     }
 }

@@ -32,10 +32,10 @@ public sealed class ValidatorTests
 
     [Theory]
     [MemberData(nameof(Contradictions))]
-    public void A_contradiction_is_refused_at_its_key(string what, string key)
+    public void Contradictory_setting_is_rejected_with_its_configuration_key(string scenario, string key)
     {
         var (one, two) = (Options(1).Voters[0], new Voter(new NodeId(2), 3));
-        var options = what switch
+        var options = scenario switch
         {
             "two-node with three nodes" => Options(3) with { Mode = QuorumMode.TwoNode },
             "two-node and a tie-breaker" => Options(2) with { Mode = QuorumMode.TwoNode, TieBreaker = TieBreakerKind.Lowest },
@@ -54,18 +54,18 @@ public sealed class ValidatorTests
             _ => Options(4) with { TieBreaker = TieBreakerKind.List, TieBreakerNodes = [new NodeId(9)] },
         };
 
-        Assert.Contains(QuorumValidator.Check(options), mistake => mistake.Key == key && mistake.Mistake.EndsWith('.'));
+        Assert.Contains(QuorumValidator.Check(options), error => error.Key == key && error.Mistake.EndsWith('.'));
     }
 
     [Fact]
-    public void Plain_settings_have_neither_mistakes_nor_warnings()
+    public void Default_settings_have_no_errors_or_warnings()
     {
         Assert.Empty(QuorumValidator.Check(Options(3)));
         Assert.Empty(QuorumValidator.Warnings(Options(3)));
     }
 
     [Fact]
-    public void What_is_allowed_but_dangerous_or_useless_gets_a_word()
+    public void Valid_but_dangerous_or_useless_settings_produce_a_warning()
     {
         Assert.Contains(QuorumValidator.Warnings(Options(2) with { Mode = QuorumMode.TwoNode }), warning => warning.Key == "quorum.wait_for_all");
         Assert.Contains(QuorumValidator.Warnings(Options(2)), warning => warning.Key == "quorum");

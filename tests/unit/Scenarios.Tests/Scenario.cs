@@ -3,7 +3,7 @@ using System.Text;
 namespace Membership.Scenarios.Tests;
 
 /// <summary>A parsed scenario file: leading comment lines, then blocks that consist of commands, a <c>----</c> line and the expected output.</summary>
-public sealed record Scenario(string Head, IReadOnlyList<ScenarioBlock> Blocks)
+public sealed record Scenario(string Header, IReadOnlyList<ScenarioBlock> Blocks)
 {
     private const string Divider = "----";
 
@@ -13,11 +13,11 @@ public sealed record Scenario(string Head, IReadOnlyList<ScenarioBlock> Blocks)
     {
         if (!text.StartsWith("# ", StringComparison.Ordinal)) throw new FormatException("the first line must be a comment that describes the scenario: '# ...'");
         var lines = text.Split('\n');
-        var head = lines.TakeWhile(line => line.StartsWith('#')).ToList();
+        var header = lines.TakeWhile(line => line.StartsWith('#')).ToList();
         var blocks = new List<ScenarioBlock>();
         var commands = new List<string>();
         List<string>? expected = null;
-        foreach (var line in lines.Skip(head.Count).Append(""))
+        foreach (var line in lines.Skip(header.Count).Append(""))
         {
             if (line == Divider) expected = [];
             else if (line.Length > 0) (expected ?? commands).Add(line);
@@ -27,13 +27,13 @@ public sealed record Scenario(string Head, IReadOnlyList<ScenarioBlock> Blocks)
                 (commands, expected) = ([], null);
             }
         }
-        return new Scenario(string.Join('\n', head), blocks);
+        return new Scenario(string.Join('\n', header), blocks);
     }
 
     /// <summary>Returns the text of the scenario file with the expected outputs replaced by the actual ones.</summary>
     public string Rewrite(IReadOnlyList<IReadOnlyList<string>> outputs)
     {
-        var text = new StringBuilder(Head).Append('\n');
+        var text = new StringBuilder(Header).Append('\n');
         for (var i = 0; i < Blocks.Count; i++)
         {
             if (i > 0) text.Append('\n');

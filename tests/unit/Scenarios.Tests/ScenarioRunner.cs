@@ -19,12 +19,12 @@ public sealed partial class ScenarioRunner
     private static readonly TimeSpan SettleMax = TimeSpan.FromSeconds(120);
 
     /// <summary>The time without events after which the cluster counts as settled. It exceeds the longest heartbeat interval (2 s, between non-neighbours).</summary>
-    private static readonly TimeSpan Quiet = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan StepMax = TimeSpan.FromSeconds(20);
 
     private readonly List<(int Node, string Text)> _lines = [];
-    private readonly List<Rule> _rules = [];
-    private readonly List<(byte[] Bytes, int From, byte Link, int To)> _kept = [];
+    private readonly List<DatagramFilter> _filters = [];
+    private readonly List<(byte[] Bytes, int From, byte Link, int To)> _keptForReplay = [];
     private readonly Dictionary<int, int> _delivered = [];
     private readonly Dictionary<int, int> _failed = [];
     private World? _world;
@@ -34,9 +34,9 @@ public sealed partial class ScenarioRunner
     private bool _sendSeen;
 
     /// <summary>A filter that drops matching datagrams, or keeps copies of them for replay.</summary>
-    private sealed record Rule(DatagramKind? Kind, int? From, int? To, bool Keeps)
+    private sealed record DatagramFilter(DatagramKind? Kind, int? From, int? To, bool KeepsCopy)
     {
-        public int Left { get; set; } = int.MaxValue;
+        public int RemainingMatches { get; set; } = int.MaxValue;
     }
 
     private World World => _world ?? throw new FormatException("the first command must be 'cluster'");
@@ -51,7 +51,7 @@ public sealed partial class ScenarioRunner
         {
             try
             {
-                Do(command);
+                RunCommand(command);
             }
             catch (Exception failed) when (failed is not FormatException)
             {
@@ -63,7 +63,7 @@ public sealed partial class ScenarioRunner
             _lines.Add((node, $"... and {count - DeliveriesShown} more deliveries"));
         }
         foreach (var violation in World.History.Violations) _lines.Add((0, $"VIOLATION {violation}"));
-        return Joined();
+        return MergeIdenticalLines();
     }
 
     /// <summary>Checks the complete history and returns its invariant violations. Call after the last block.</summary>
@@ -73,56 +73,56 @@ public sealed partial class ScenarioRunner
         return World.History.Violations;
     }
 
-    private void Do(string command)
+    private void RunCommand(string command)
     {
-        var words = Words().Matches(command).Select(match => match.Value).ToList();
+        var words = ArgumentPattern().Matches(command).Select(match => match.Value).ToList();
         var named = words.Skip(1).Where(word => word.Contains('=', StringComparison.Ordinal) && !word.StartsWith('"'))
             .ToDictionary(word => word[..word.IndexOf('=', StringComparison.Ordinal)], word => word[(word.IndexOf('=', StringComparison.Ordinal) + 1)..]);
-        var plain = words.Skip(1).Where(word => !word.Contains('=', StringComparison.Ordinal) || word.StartsWith('"')).ToList();
+        var positional = words.Skip(1).Where(word => !word.Contains('=', StringComparison.Ordinal) || word.StartsWith('"')).ToList();
         switch (words[0])
         {
-            case "cluster": Begin(named); break;
-            case "start" or "restart": foreach (var host in HostsOf(plain)) host.Start(!plain.Contains("without-disk")); break;
-            case "submit": Submit(plain, named); break;
+            case "cluster": CreateCluster(named); break;
+            case "start" or "restart": foreach (var host in HostsOf(positional)) host.Start(!positional.Contains("without-disk")); break;
+            case "submit": Submit(positional, named); break;
             case "step": StepUntil(named["until"].Trim('(', ')')); break;
-            case "advance": World.RunTo(World.Now + Nanoseconds(plain[0])); break;
+            case "advance": World.RunTo(World.Now + ParseNanoseconds(positional[0])); break;
             case "settle": Settle(); break;
-            case "cut": Cut(plain, named); break;
+            case "cut": Cut(positional, named); break;
             case "heal": World.Network.HealAll(); break;
-            case "drop" or "keep": AddRule(words[0] == "keep", plain, named); break;
-            case "replay": foreach (var (bytes, from, link, to) in _kept) World.Replay(from, link, to, bytes); break;
-            case "crash": foreach (var host in HostsOf(plain)) host.Crash(); break;
-            case "leave": foreach (var host in HostsOf(plain)) host.Leave(); break;
-            case "pause": Host(plain[0]).Pause(Nanoseconds(plain[1])); break;
+            case "drop" or "keep": AddFilter(words[0] == "keep", positional, named); break;
+            case "replay": foreach (var (bytes, from, link, to) in _keptForReplay) World.Replay(from, link, to, bytes); break;
+            case "crash": foreach (var host in HostsOf(positional)) host.Crash(); break;
+            case "leave": foreach (var host in HostsOf(positional)) host.Leave(); break;
+            case "pause": Host(positional[0]).Pause(ParseNanoseconds(positional[1])); break;
             case "summary": Summarise(); break;
             default: throw new FormatException($"unknown command '{words[0]}'");
         }
     }
 
-    private void Begin(Dictionary<string, string> named)
+    private void CreateCluster(Dictionary<string, string> named)
     {
         _options = new WorldOptions
         {
             Nodes = int.Parse(named["nodes"], CultureInfo.InvariantCulture),
             Links = named.TryGetValue("links", out var links) ? int.Parse(links, CultureInfo.InvariantCulture) : 1,
-            Token = Span(named, "token", 1000),
-            Consensus = Span(named, "consensus", 1200),
-            LinkDown = Span(named, "link-down", 600),
+            Token = ParseDuration(named, "token", 1000),
+            Consensus = ParseDuration(named, "consensus", 1200),
+            LinkDown = ParseDuration(named, "link-down", 600),
         };
         _shown = [.. (named.GetValueOrDefault("show") ?? "views,messages,gather").Split(',')];
         _world = new World(_options, ulong.Parse(named.GetValueOrDefault("seed") ?? "1", CultureInfo.InvariantCulture), new KeyedHashCipherSuite());
-        foreach (var host in _world.Hosts) host.KnowsRules = 0;   // scenarios test the ring; protocol version messages would only add token traffic
-        _world.Network.Options = new NetworkOptions { Hop = (long)Span(named, "hop", 1).TotalNanoseconds, Unreachable = 1 };
-        _world.Network.Drops = OnSent;
-        _world.FactReported = OnFact;
-        _world.ViewInstalled = (host, view) => Add("views", host, Describe.Format(view));
+        foreach (var host in _world.Hosts) host.SupportedProtocolVersion = 0;   // scenarios test the ring; protocol version messages would only add token traffic
+        _world.Network.Options = new NetworkOptions { Latency = (long)ParseDuration(named, "hop", 1).TotalNanoseconds, Unreachable = 1 };
+        _world.Network.DropFilter = OnSent;
+        _world.LogEventReported = OnLogEvent;
+        _world.ViewInstalled = (host, view) => AddOutput("views", host, Describe.Format(view));
         _world.MessageDelivered = OnDelivered;
-        _world.MessageFailed = (host, counter) => Add("messages", host, $"failed own message {counter}");
+        _world.MessageFailed = (host, counter) => AddOutput("messages", host, $"failed own message {counter}");
     }
 
-    private void OnFact(Host host, NodeLogEvent fact)
+    private void OnLogEvent(Host host, NodeLogEvent logEvent)
     {
-        var topic = fact switch
+        var topic = logEvent switch
         {
             NodeLogEvent.Ring { Event: TotemLogEvent.StateChanged } => "states",
             NodeLogEvent.Ring { Event: TotemLogEvent.Recovering } => "recovery",
@@ -133,7 +133,7 @@ public sealed partial class ScenarioRunner
             NodeLogEvent.Link => "links",
             _ => "gather",
         };
-        Add(topic, host, Describe.Format(fact, World.Nodes));
+        AddOutput(topic, host, Describe.Format(logEvent, World.Nodes));
     }
 
     private void OnDelivered(Host host, Delivery delivery, byte[] payload)
@@ -141,34 +141,34 @@ public sealed partial class ScenarioRunner
         var count = _delivered[host.Position] = _delivered.GetValueOrDefault(host.Position) + 1;
         if (count > DeliveriesShown) return;
         var isText = payload.Length <= 40 && payload.All(value => value is >= 32 and < 127);
-        Add("messages", host, string.Create(
+        AddOutput("messages", host, string.Create(
             CultureInfo.InvariantCulture,
             $"deliver {Describe.EnumName(delivery.Level)} from={delivery.Sender} seq={delivery.Seq} {(isText ? $"\"{Encoding.ASCII.GetString(payload)}\"" : $"{payload.Length} bytes")}"));
     }
 
     private bool OnSent(Datagram datagram, int to)
     {
-        var kind = Peek.Of(datagram.Bytes);
+        var kind = DatagramInspector.GetKind(datagram.Bytes);
         if (_awaitedSend is { } awaited && awaited.Kind == kind && awaited.Node == datagram.From) _sendSeen = true;
-        foreach (var rule in _rules)
+        foreach (var filter in _filters)
         {
-            if ((rule.Kind is { } wanted && wanted != kind) || (rule.From is { } from && from != datagram.From) || (rule.To is { } target && target != to)) continue;
-            if (rule.Left-- <= 0) continue;
-            if (!rule.Keeps) return true;
-            _kept.Add((datagram.Bytes.ToArray(), datagram.From, datagram.Link, to));
+            if ((filter.Kind is { } wanted && wanted != kind) || (filter.From is { } from && from != datagram.From) || (filter.To is { } target && target != to)) continue;
+            if (filter.RemainingMatches-- <= 0) continue;
+            if (!filter.KeepsCopy) return true;
+            _keptForReplay.Add((datagram.Bytes.ToArray(), datagram.From, datagram.Link, to));
         }
         return false;
     }
 
-    private void Submit(List<string> plain, Dictionary<string, string> named)
+    private void Submit(List<string> positional, Dictionary<string, string> named)
     {
-        var level = plain.Contains("safe") ? DeliveryLevel.Safe : DeliveryLevel.Agreed;
+        var level = positional.Contains("safe") ? DeliveryLevel.Safe : DeliveryLevel.Agreed;
         var payload = named.TryGetValue("bytes", out var bytes)
             ? new byte[int.Parse(bytes, CultureInfo.InvariantCulture)]
-            : Encoding.ASCII.GetBytes(plain[1].Trim('"'));
+            : Encoding.ASCII.GetBytes(positional[1].Trim('"'));
         var count = named.TryGetValue("times", out var times) ? int.Parse(times, CultureInfo.InvariantCulture) : 1;
-        var result = Host(plain[0]).Submit(payload, level, count);
-        if (result.Status != SubmitStatus.Accepted) _lines.Add((Host(plain[0]).Position, $"submit refused: {Describe.EnumName(result.Status)}"));
+        var result = Host(positional[0]).Submit(payload, level, count);
+        if (result.Status != SubmitStatus.Accepted) _lines.Add((Host(positional[0]).Position, $"submit refused: {Describe.EnumName(result.Status)}"));
     }
 
     private void StepUntil(string condition)
@@ -179,7 +179,7 @@ public sealed partial class ScenarioRunner
         Func<bool> isMet;
         if (words[1] == "sends")
         {
-            _awaitedSend = (host.Position, Kind(words[2]));
+            _awaitedSend = (host.Position, ParseKind(words[2]));
             _sendSeen = false;
             isMet = () => _sendSeen;
         }
@@ -200,31 +200,31 @@ public sealed partial class ScenarioRunner
     /// <summary>Runs until every running node is operational with an empty send queue, and no event has been reported for the quiet period.</summary>
     private void Settle()
     {
-        var quiet = (long)Quiet.TotalNanoseconds;
+        var quiet = (long)QuietPeriod.TotalNanoseconds;
         var deadline = World.Now + (long)SettleMax.TotalNanoseconds;
-        var (seen, since) = (_reports, World.Now);
+        var (seen, since) = (_eventCount, World.Now);
         while (World.Now < deadline && World.History.Violations.Count == 0)
         {
             World.RunTo(World.Now + (quiet / 64));
-            if (_reports != seen) (seen, since) = (_reports, World.Now);
+            if (_eventCount != seen) (seen, since) = (_eventCount, World.Now);
             if (World.Now - since >= quiet && World.Hosts.All(host => host.Node is null or { State: TotemState.Operational, QueuedBytes: 0 })) return;
         }
         _lines.Add((-1, "not settled"));
     }
 
-    private int _reports;
+    private int _eventCount;
 
-    private void Cut(List<string> plain, Dictionary<string, string> named)
+    private void Cut(List<string> positional, Dictionary<string, string> named)
     {
         int? link = named.TryGetValue("link", out var name) ? name[0] - 'A' : null;
-        if (plain is [var single] && single.Contains("->", StringComparison.Ordinal))
+        if (positional is [var single] && single.Contains("->", StringComparison.Ordinal))
         {
             var ends = single.Split("->");
             Cut([Host(ends[0]).Position], [Host(ends[1]).Position], link, isBothWays: false);
             return;
         }
-        var first = Set(plain[0]);
-        var second = plain.Count > 1 ? Set(plain[1]) : [.. Enumerable.Range(0, _options.Nodes).Except(first)];
+        var first = ParseNodeSet(positional[0]);
+        var second = positional.Count > 1 ? ParseNodeSet(positional[1]) : [.. Enumerable.Range(0, _options.Nodes).Except(first)];
         Cut(first, second, link, isBothWays: true);
     }
 
@@ -241,20 +241,20 @@ public sealed partial class ScenarioRunner
         }
     }
 
-    private void AddRule(bool keeps, List<string> plain, Dictionary<string, string> named)
+    private void AddFilter(bool keeps, List<string> positional, Dictionary<string, string> named)
     {
-        if (plain.Contains("nothing"))
+        if (positional.Contains("nothing"))
         {
-            _rules.Clear();
+            _filters.Clear();
             return;
         }
-        var rule = new Rule(
-            named.TryGetValue("kind", out var kind) ? Kind(kind) : null,
+        var filter = new DatagramFilter(
+            named.TryGetValue("kind", out var kind) ? ParseKind(kind) : null,
             named.TryGetValue("from", out var from) ? Host(from).Position : null,
             named.TryGetValue("to", out var to) ? Host(to).Position : null,
             keeps);
-        if (named.TryGetValue("count", out var count)) rule.Left = int.Parse(count, CultureInfo.InvariantCulture);
-        _rules.Add(rule);
+        if (named.TryGetValue("count", out var count)) filter.RemainingMatches = int.Parse(count, CultureInfo.InvariantCulture);
+        _filters.Add(filter);
     }
 
     /// <summary>Outputs each node's state, its view and the number of messages that it delivered in this block.</summary>
@@ -268,14 +268,14 @@ public sealed partial class ScenarioRunner
         }
     }
 
-    private void Add(string topic, Host host, string text)
+    private void AddOutput(string topic, Host host, string text)
     {
-        _reports++;
-        if (_shown.Contains(topic)) _lines.Add((host.Position, Incarnation().Replace(text, "$1")));
+        _eventCount++;
+        if (_shown.Contains(topic)) _lines.Add((host.Position, RingIncarnationPattern().Replace(text, "$1")));
     }
 
     /// <summary>Merges identical output lines. The n-th occurrences of a text on all nodes become one line, placed where the earliest of them appeared.</summary>
-    private List<string> Joined()
+    private List<string> MergeIdenticalLines()
     {
         var places = new Dictionary<(string Text, int Time), (int Place, List<int> Nodes)>();
         var times = new Dictionary<(int, string), int>();
@@ -294,17 +294,17 @@ public sealed partial class ScenarioRunner
 
     private Host Host(string number) => World.Hosts[int.Parse(number, CultureInfo.InvariantCulture) - 1];
 
-    private IEnumerable<Host> HostsOf(List<string> plain) =>
-        plain.Contains("all") ? World.Hosts : plain.Where(word => char.IsDigit(word[0])).Select(Host);
+    private IEnumerable<Host> HostsOf(List<string> positional) =>
+        positional.Contains("all") ? World.Hosts : positional.Where(word => char.IsDigit(word[0])).Select(Host);
 
-    private static List<int> Set(string text) => [.. text.Trim('(', ')').Split(',').Select(number => int.Parse(number, CultureInfo.InvariantCulture) - 1)];
+    private static List<int> ParseNodeSet(string text) => [.. text.Trim('(', ')').Split(',').Select(number => int.Parse(number, CultureInfo.InvariantCulture) - 1)];
 
-    private static DatagramKind Kind(string word) => Enum.Parse<DatagramKind>(word.Replace("-", "", StringComparison.Ordinal), ignoreCase: true);
+    private static DatagramKind ParseKind(string word) => Enum.Parse<DatagramKind>(word.Replace("-", "", StringComparison.Ordinal), ignoreCase: true);
 
-    private static TimeSpan Span(Dictionary<string, string> named, string name, int milliseconds) =>
-        named.TryGetValue(name, out var text) ? TimeSpan.FromMicroseconds(Nanoseconds(text) / 1000) : TimeSpan.FromMilliseconds(milliseconds);
+    private static TimeSpan ParseDuration(Dictionary<string, string> named, string name, int milliseconds) =>
+        named.TryGetValue(name, out var text) ? TimeSpan.FromMicroseconds(ParseNanoseconds(text) / 1000) : TimeSpan.FromMilliseconds(milliseconds);
 
-    private static long Nanoseconds(string text)
+    private static long ParseNanoseconds(string text)
     {
         var (number, unit) = text.EndsWith("us", StringComparison.Ordinal) ? (text[..^2], 1_000L)
             : text.EndsWith("ms", StringComparison.Ordinal) ? (text[..^2], 1_000_000L)
@@ -314,8 +314,8 @@ public sealed partial class ScenarioRunner
     }
 
     [GeneratedRegex("""[a-z-]+=\([^)]*\)|"[^"]*"|\S+""")]
-    private static partial Regex Words();
+    private static partial Regex ArgumentPattern();
 
     [GeneratedRegex("""\b(\d+\.[0-9a-f]+)\.[0-9a-f]{8}\b""")]
-    private static partial Regex Incarnation();
+    private static partial Regex RingIncarnationPattern();
 }

@@ -10,7 +10,7 @@ public class ScenarioTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Plays_as_written(string name)
+    public void Scenario_produces_its_expected_output(string name)
     {
         var path = Path.Combine(Folder(), name + ".txt");
         var scenario = Scenario.Parse(File.ReadAllText(path));

@@ -5,14 +5,14 @@ namespace Membership.Totem.Tests;
 /// <summary>Tests ring confirmation: the latest time at which all members are known to have been in the ring. Leases count from that time.</summary>
 public sealed class ConfirmationTests
 {
-    private static readonly TimeSpan Hold = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan TokenHoldTime = TimeSpan.FromMilliseconds(200);
 
     [Fact]
-    public void A_token_that_took_long_on_its_way_confirms_since_it_was_handed_over_not_since_it_came_back()
+    public void Slow_token_confirms_the_ring_as_of_when_it_was_forwarded_not_when_it_returned()
     {
-        var ring = OrderingTests.Formed(3);
+        var ring = OrderingTests.CreateFormedRing(3);
         var hop = TimeSpan.FromMilliseconds(100);
-        ring.Hop = hop;
+        ring.HopLatency = hop;
         ring.Run(TimeSpan.FromSeconds(1));
         var before = ring[1].Confirmed!.Value;
 
@@ -23,25 +23,25 @@ public sealed class ConfirmationTests
     }
 
     [Fact]
-    public void An_idle_ring_is_confirmed_at_every_node_within_two_holds_of_its_token()
+    public void Idle_ring_confirmation_is_at_most_about_two_token_hold_times_old_on_every_node()
     {
-        var ring = OrderingTests.Formed(4);
+        var ring = OrderingTests.CreateFormedRing(4);
         ring.Run(TimeSpan.FromSeconds(1));
 
         for (var i = 0; i < 3000; i++)
         {
             ring.Run(TimeSpan.FromMilliseconds(1));
-            Assert.All(ring.Nodes, node => Assert.True(ring.Now - node.Confirmed!.Value.Since < Hold * 2.2));
+            Assert.All(ring.Nodes, node => Assert.True(ring.Now - node.Confirmed!.Value.Since < TokenHoldTime * 2.2));
         }
     }
 
     [Fact]
-    public void Nothing_is_confirmed_of_a_ring_whose_token_does_not_come_back()
+    public void Confirmation_does_not_advance_while_the_token_is_lost()
     {
-        var ring = OrderingTests.Formed(3);
+        var ring = OrderingTests.CreateFormedRing(3);
         ring.Run(TimeSpan.FromSeconds(1));
-        ring.Drop = (from, _, _) => from == 2;
-        ring.Run(Hold * 1.5);
+        ring.ShouldDrop = (from, _, _) => from == 2;
+        ring.Run(TokenHoldTime * 1.5);
         var last = ring[1].Confirmed;
 
         ring.Run(TimeSpan.FromMilliseconds(500));
@@ -50,13 +50,13 @@ public sealed class ConfirmationTests
     }
 
     [Fact]
-    public void A_node_alone_confirms_its_ring_at_every_look()
+    public void Single_node_keeps_confirming_its_own_ring()
     {
         var ring = new TestRing(1);
         ring.StartAll();
         ring.Run(TimeSpan.FromSeconds(5));
 
-        Assert.True(ring.Now - ring[1].Confirmed!.Value.Since <= Hold);
+        Assert.True(ring.Now - ring[1].Confirmed!.Value.Since <= TokenHoldTime);
         Assert.Equal(ring[1].Core.View!.Id.Ring, ring[1].Confirmed!.Value.Ring);
     }
 }

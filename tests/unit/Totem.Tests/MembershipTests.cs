@@ -7,9 +7,9 @@ public sealed class MembershipTests
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     [Fact]
-    public void Survivors_of_a_crash_install_one_view_soon_after_the_evidence()
+    public void Survivors_install_one_view_soon_after_a_crash_is_detected()
     {
-        var ring = OrderingTests.Formed(5);
+        var ring = OrderingTests.CreateFormedRing(5);
         ring.Crash(3);
 
         var survivors = ring.Nodes.Where(node => node.Position != 2).ToList();
@@ -22,13 +22,13 @@ public sealed class MembershipTests
     [Theory]
     [InlineData(1)]
     [InlineData(5)]
-    public void Messages_in_flight_at_a_crash_are_the_same_at_all_survivors(int crashed)
+    public void Survivors_deliver_the_same_in_flight_messages_after_a_crash(int crashed)
     {
         for (var seed = 0; seed < 30; seed++)
         {
             var random = new Random(seed);
-            var ring = OrderingTests.Formed(5);
-            ring.Drop = (_, _, _) => random.NextDouble() < 0.1;
+            var ring = OrderingTests.CreateFormedRing(5);
+            ring.ShouldDrop = (_, _, _) => random.NextDouble() < 0.1;
             for (var i = 0; i < 40; i++)
             {
                 foreach (var node in ring.Nodes) node.Submit($"{node.Position}-{i}", i % 4 == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed);
@@ -46,16 +46,16 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void A_split_makes_two_rings_and_a_heal_one_again()
+    public void Partition_forms_two_rings_that_merge_after_it_heals()
     {
-        var ring = OrderingTests.Formed(5);
-        Split(ring);
+        var ring = OrderingTests.CreateFormedRing(5);
+        Partition(ring);
         ring.Run(Second * 2);
         Assert.Equal([3, 3, 3, 2, 2], ring.Nodes.Select(node => node.Core.View!.Members.Count));
         ring[1].Submit("left");
         ring[5].Submit("right");
         ring.Run(Second);
-        foreach (var (left, right) in Pairs()) ring.Heal(left, right);
+        foreach (var (left, right) in CrossPartitionPairs()) ring.Heal(left, right);
 
         Assert.True(ring.RunUntil(() => ring.Nodes.All(node => node.Core.View!.Members.Count == 5), Second));
 
@@ -68,7 +68,7 @@ public sealed class MembershipTests
     [Fact]
     public void A_partial_mesh_settles_on_one_clique_and_stays_there()
     {
-        var ring = OrderingTests.Formed(3);
+        var ring = OrderingTests.CreateFormedRing(3);
         ring.Cut(2, 3);
         ring.Run(Second * 2);
         Assert.Equal([2, 2, 1], ring.Nodes.Select(node => node.Core.View!.Members.Count));
@@ -80,9 +80,9 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void A_clean_leave_orders_what_was_accepted_and_is_seen_at_once()
+    public void Graceful_leave_delivers_accepted_messages_and_changes_the_view_within_100_ms()
     {
-        var ring = OrderingTests.Formed(4);
+        var ring = OrderingTests.CreateFormedRing(4);
         for (var i = 0; i < 100; i++) ring[4].Submit($"{i}");
         ring[4].Core.Leave(ring.Now, ring[4]);
 
@@ -95,9 +95,9 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void A_restarted_node_comes_back_as_a_new_member_with_a_higher_ring_sequence()
+    public void Restarted_node_rejoins_with_a_higher_ring_sequence()
     {
-        var ring = OrderingTests.Formed(3);
+        var ring = OrderingTests.CreateFormedRing(3);
         var before = ring[1].Core.View!.Number;
         ring.Crash(1);
         ring.Run(Second);
@@ -107,11 +107,11 @@ public sealed class MembershipTests
         Assert.True(ring[1].Core.View!.Number > before);
     }
 
-    private static void Split(TestRing ring)
+    private static void Partition(TestRing ring)
     {
-        foreach (var (left, right) in Pairs()) ring.Cut(left, right);
+        foreach (var (left, right) in CrossPartitionPairs()) ring.Cut(left, right);
     }
 
-    private static IEnumerable<(int Left, int Right)> Pairs() =>
+    private static IEnumerable<(int Left, int Right)> CrossPartitionPairs() =>
         from left in new[] { 1, 2, 3 } from right in new[] { 4, 5 } select (left, right);
 }

@@ -19,9 +19,9 @@ public sealed class OrderingTests
     }
 
     [Fact]
-    public void Messages_of_all_nodes_come_in_one_order_everywhere()
+    public void All_nodes_deliver_messages_in_the_same_total_order()
     {
-        var ring = Formed(3);
+        var ring = CreateFormedRing(3);
         for (var i = 0; i < 200; i++)
         {
             foreach (var node in ring.Nodes) node.Submit($"{node.Position}-{i}", i % 3 == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed);
@@ -35,11 +35,11 @@ public sealed class OrderingTests
     }
 
     [Fact]
-    public void Lost_frames_and_tokens_are_sent_again()
+    public void Lost_frames_and_tokens_are_retransmitted()
     {
         var random = new Random(1);
-        var ring = Formed(4);
-        ring.Drop = (_, _, _) => random.NextDouble() < 0.2;
+        var ring = CreateFormedRing(4);
+        ring.ShouldDrop = (_, _, _) => random.NextDouble() < 0.2;
         for (var i = 0; i < 300; i++)
         {
             foreach (var node in ring.Nodes) node.Submit($"{node.Position}-{i}");
@@ -54,9 +54,9 @@ public sealed class OrderingTests
     }
 
     [Fact]
-    public void A_large_message_arrives_whole_and_the_small_ones_behind_it_follow()
+    public void Large_message_is_delivered_intact_before_a_later_small_one()
     {
-        var ring = Formed(3);
+        var ring = CreateFormedRing(3);
         var large = new byte[2_000_000];
         new Random(2).NextBytes(large);
         ring[2].Submit(large);
@@ -69,10 +69,10 @@ public sealed class OrderingTests
 
     /// <summary>Covers the race in which a request for the idle token reaches the next holder just before the token does.</summary>
     [Fact]
-    public void A_message_waits_for_a_few_rotations_at_most_whenever_it_comes()
+    public void Message_is_delivered_within_a_few_token_rotations_regardless_of_submit_time()
     {
-        var ring = Formed(3);
-        var hop = ring.Hop;
+        var ring = CreateFormedRing(3);
+        var hop = ring.HopLatency;
         for (var after = TimeSpan.Zero; after < hop * 30; after += hop / 4)
         {
             ring[1].Submit("before");
@@ -89,7 +89,7 @@ public sealed class OrderingTests
     [Fact]
     public void An_idle_ring_holds_its_token()
     {
-        var ring = Formed(5);
+        var ring = CreateFormedRing(5);
         ring.Run(Second);
         var before = ring.Nodes.Sum(node => node.Core.Counters.TokensReceived);
 
@@ -100,9 +100,9 @@ public sealed class OrderingTests
     }
 
     [Fact]
-    public void A_message_on_an_idle_ring_does_not_wait_for_the_hold_to_end()
+    public void Message_on_an_idle_ring_does_not_wait_for_the_token_hold_to_expire()
     {
-        var ring = Formed(5);
+        var ring = CreateFormedRing(5);
         ring.Run(Second);
         ring[4].Submit("now");
 
@@ -112,12 +112,12 @@ public sealed class OrderingTests
     }
 
     [Fact]
-    public void A_message_on_an_idle_ring_does_not_wait_for_a_token_that_was_lost()
+    public void Message_on_an_idle_ring_is_delivered_promptly_after_a_token_loss()
     {
-        var ring = Formed(5);
+        var ring = CreateFormedRing(5);
         ring.Run(Second);
         var lost = false;
-        ring.Drop = (from, _, packet) => !lost && (lost = from == 3 && packet[0] == (byte)PacketKind.Token);
+        ring.ShouldDrop = (from, _, packet) => !lost && (lost = from == 3 && packet[0] == (byte)PacketKind.Token);
         Assert.True(ring.RunUntil(() => lost, Second));
         ring[4].Submit("now");
 
@@ -126,7 +126,7 @@ public sealed class OrderingTests
         Assert.All(ring.Nodes, node => Assert.Equal("now", node.Texts));
     }
 
-    internal static TestRing Formed(int nodes, Func<TotemOptions, TotemOptions>? configure = null)
+    internal static TestRing CreateFormedRing(int nodes, Func<TotemOptions, TotemOptions>? configure = null)
     {
         var ring = new TestRing(nodes, configure);
         ring.StartAll();

@@ -14,32 +14,32 @@ public sealed class ReconfigureTests
     [InlineData(1)]
     [InlineData(40)]
     [InlineData(250)]
-    public void A_lower_node_is_added_under_load_and_joins_once_all_members_know_it(int gapMs)
+    public void Lower_node_id_added_under_load_joins_once_all_members_are_reconfigured(int gapMs)
     {
-        var ring = Three();
+        var ring = FormNodesTwoToFour();
         ring.Start(1);
         var sent = 0;
         foreach (var number in new[] { 3, 4, 2 })
         {
-            Load(ring, Members(ring), ref sent, TimeSpan.FromMilliseconds(gapMs));
+            GenerateLoad(ring, Members(ring), ref sent, TimeSpan.FromMilliseconds(gapMs));
             ring.Reconfigure(number, options => options with { Nodes = New });
         }
 
-        Load(ring, Members(ring), ref sent, TimeSpan.FromMilliseconds(20));
+        GenerateLoad(ring, Members(ring), ref sent, TimeSpan.FromMilliseconds(20));
         Assert.True(ring.RunUntil(() => ring.Nodes.All(node => node.Core.View?.Members.Count == 4), Second * 3));
         ring.Run(Second);
 
         Assert.Single(ring.Nodes.Select(node => node.Core.View!.Id).Distinct());
         Assert.All(Members(ring), node => Assert.Equal(sent * 3, node.Messages.Count));
         Assert.Single(Members(ring).Select(node => node.Texts).Distinct());
-        Assert.All(Members(ring), NobodyLeft);
+        Assert.All(Members(ring), AssertNoNodeLeft);
         Assert.All(Members(ring), node => Assert.Equal(new NodeId(1), Assert.Single(node.Views.SelectMany(view => view.Joined)).Node));
     }
 
     [Fact]
-    public void A_member_that_never_hears_of_a_new_node_stays_and_the_new_one_waits()
+    public void New_node_stays_outside_the_ring_while_one_member_is_not_configured_with_it()
     {
-        var ring = Three();
+        var ring = FormNodesTwoToFour();
         ring.Start(1);
         foreach (var number in new[] { 2, 3 }) ring.Reconfigure(number, options => options with { Nodes = New });
 
@@ -48,44 +48,44 @@ public sealed class ReconfigureTests
         ring.Run(Second * 30);
 
         Assert.All(Members(ring), node => Assert.Equal(3, node.Core.View!.Members.Count));
-        Assert.All(Members(ring), NobodyCameOrLeft);
+        Assert.All(Members(ring), AssertNoNodeJoinedOrLeft);
         Assert.Single(ring[1].Core.View!.Members);
     }
 
     [Fact]
-    public void Every_member_may_be_given_other_nodes_at_any_moment_and_again_and_again()
+    public void Repeated_random_node_list_changes_lose_no_members_or_messages()
     {
         for (var seed = 0; seed < 12; seed++)
         {
             var random = new Random(seed);
             var loss = seed % 2 * random.NextDouble() * 0.1;
-            var ring = new TestRing(10, options => options.Self.Value % 2 == 0 ? options with { Nodes = Even(random) } : options);
+            var ring = new TestRing(10, options => options.Self.Value % 2 == 0 ? options with { Nodes = RandomTableWithEvenNodes(random) } : options);
             var members = ring.Nodes.Where(node => node.Position % 2 == 1).ToList();
             foreach (var node in ring.Nodes) node.IsUp = false;
             foreach (var node in members) ring.Start(node.Position + 1);
             Assert.True(ring.RunUntil(() => members.TrueForAll(node => node.Core.View?.Members.Count == 5), Second * 2));
             foreach (var node in members) node.Views.Clear();
-            ring.Drop = (_, _, _) => random.NextDouble() < loss;
+            ring.ShouldDrop = (_, _, _) => random.NextDouble() < loss;
             var sent = 0;
             for (var change = 0; change < 20; change++)
             {
-                Load(ring, members, ref sent, TimeSpan.FromMicroseconds(random.Next(5000)));
-                var table = Even(random);
+                GenerateLoad(ring, members, ref sent, TimeSpan.FromMicroseconds(random.Next(5000)));
+                var table = RandomTableWithEvenNodes(random);
                 ring.Reconfigure(2 * random.Next(1, 6), options => options with { Nodes = table });
             }
 
             ring.Run(Second * 4);
 
-            Assert.All(members, NobodyCameOrLeft);
+            Assert.All(members, AssertNoNodeJoinedOrLeft);
             Assert.All(members, node => Assert.Equal(sent * 5, node.Messages.Count));
             Assert.Single(members.Select(node => node.Texts).Distinct());
         }
     }
 
     [Fact]
-    public void A_node_that_has_left_is_taken_out_and_one_member_that_still_knows_it_stays()
+    public void Removing_a_departed_node_keeps_a_member_with_the_old_configuration_in_the_ring()
     {
-        var ring = OrderingTests.Formed(4);
+        var ring = OrderingTests.CreateFormedRing(4);
         ring[1].Core.Leave(ring.Now, ring[1]);
         ring.Run(Second);
         ring[1].IsUp = false;
@@ -94,19 +94,19 @@ public sealed class ReconfigureTests
         foreach (var number in new[] { 4, 2 })
         {
             ring.Reconfigure(number, options => options with { Nodes = Old });
-            Load(ring, Members(ring), ref sent, TimeSpan.FromMilliseconds(3));
+            GenerateLoad(ring, Members(ring), ref sent, TimeSpan.FromMilliseconds(3));
         }
 
         ring.Run(Second);
 
-        Assert.All(Members(ring), NobodyCameOrLeft);
+        Assert.All(Members(ring), AssertNoNodeJoinedOrLeft);
         Assert.All(Members(ring), node => Assert.Equal(sent * 3, node.Messages.Count));
     }
 
     [Fact]
-    public void Other_votes_and_times_begin_no_gather_and_hold_from_now_on()
+    public void Changing_votes_and_timeouts_causes_no_view_change()
     {
-        var ring = OrderingTests.Formed(3);
+        var ring = OrderingTests.CreateFormedRing(3);
         ring.Run(Second);
         foreach (var node in ring.Nodes) node.Views.Clear();
         foreach (var (token, linkDown) in new[] { (250, 150), (5000, 3000), (250, 150), (1000, 600) })
@@ -124,16 +124,16 @@ public sealed class ReconfigureTests
     }
 
     [Fact]
-    public void A_member_must_not_be_missing()
+    public void Reconfiguration_that_omits_a_current_member_throws()
     {
-        var ring = Three();
+        var ring = FormNodesTwoToFour();
 
         Assert.Throws<InvariantBrokenException>(() => ring.Reconfigure(2, options => options with { Nodes = Nodes(1, 2, 3) }));
     }
 
     /// <summary>A node that one member holds out for flapping is held out by all members, even if its position differs between their node tables.</summary>
     [Fact]
-    public void Who_is_held_out_is_so_for_members_with_another_table()
+    public void Held_out_node_is_announced_correctly_by_a_member_with_a_different_node_table()
     {
         var ring = new TestRing(5, options => options with { Nodes = options.Self.Value == 4 ? Nodes(2, 3, 4, 5) : Nodes(1, 2, 3, 4, 5) });
         ring[1].IsUp = false;
@@ -148,7 +148,7 @@ public sealed class ReconfigureTests
             foreach (var other in new[] { 2, 3, 4 }) ring.Heal(5, other);
         }
 
-        ring.Drop = (from, _, packet) =>
+        ring.ShouldDrop = (from, _, packet) =>
         {
             if (from == 4 && packet[0] == (byte)PacketKind.Announce) heldOut.Add(BitConverter.ToUInt64(packet.AsSpan(packet.Length - 8)));
             return false;
@@ -159,19 +159,19 @@ public sealed class ReconfigureTests
         Assert.All(heldOut, bits => Assert.True(bits is 0 or 0b1000, $"{bits:b}"));
     }
 
-    private static void NobodyCameOrLeft(TestNode node)
+    private static void AssertNoNodeJoinedOrLeft(TestNode node)
     {
-        NobodyLeft(node);
+        AssertNoNodeLeft(node);
         Assert.All(node.Views, view => Assert.Empty(view.Joined));
     }
 
-    private static void NobodyLeft(TestNode node)
+    private static void AssertNoNodeLeft(TestNode node)
     {
         Assert.All(node.Views, view => Assert.Empty(view.Left));
-        Assert.DoesNotContain(node.Facts, fact => fact is TotemLogEvent.HeldOut or TotemLogEvent.Malformed);
+        Assert.DoesNotContain(node.LogEvents, logEvent => logEvent is TotemLogEvent.HeldOut or TotemLogEvent.Malformed);
     }
 
-    private static void Load(TestRing ring, IEnumerable<TestNode> senders, ref int sent, TimeSpan time)
+    private static void GenerateLoad(TestRing ring, IEnumerable<TestNode> senders, ref int sent, TimeSpan time)
     {
         var end = ring.Now + time;
         do
@@ -184,7 +184,7 @@ public sealed class ReconfigureTests
     }
 
     /// <summary>Forms a ring of the nodes 2 to 4, whose tables do not include node 1. Node 1 is not started.</summary>
-    private static TestRing Three()
+    private static TestRing FormNodesTwoToFour()
     {
         var ring = new TestRing(4, options => options with { Nodes = options.Self.Value == 1 ? New : Old });
         ring[1].IsUp = false;
@@ -197,7 +197,7 @@ public sealed class ReconfigureTests
     private static IEnumerable<TestNode> Members(TestRing ring) => ring.Nodes.Skip(1);
 
     /// <summary>Returns a node table with the nodes 2, 4, 6, 8 and 10, and a random subset of the odd-numbered nodes, which never run.</summary>
-    private static NodeTable Even(Random random) =>
+    private static NodeTable RandomTableWithEvenNodes(Random random) =>
         new(Enumerable.Range(1, 10).Where(id => id % 2 == 0 || random.Next(2) == 0).Select(id => new NodeId((ushort)id)));
 
     private static NodeTable Nodes(params ushort[] ids) => new(ids.Select(id => new NodeId(id)));

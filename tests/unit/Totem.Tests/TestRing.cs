@@ -20,10 +20,10 @@ internal sealed class TestRing : VirtualTime<TestNode, Action>
 
     public NodeTable Table { get; }
 
-    public TimeSpan Hop { get; set; } = TimeSpan.FromMicroseconds(100);
+    public TimeSpan HopLatency { get; set; } = TimeSpan.FromMicroseconds(100);
 
     /// <summary>A packet filter that takes the sender id, the receiver id and the packet, and returns true to drop the packet.</summary>
-    public Func<int, int, byte[], bool> Drop { get; set; } = (_, _, _) => false;
+    public Func<int, int, byte[], bool> ShouldDrop { get; set; } = (_, _, _) => false;
 
     public TestNode this[int node] => Nodes[node - 1];
 
@@ -32,7 +32,7 @@ internal sealed class TestRing : VirtualTime<TestNode, Action>
         foreach (var node in Nodes) node.Start();
         foreach (var node in Nodes)
         {
-            foreach (var other in Nodes.Where(other => other != node)) node.Gain(other.Position);
+            foreach (var other in Nodes.Where(other => other != node)) node.MarkReachable(other.Position);
         }
     }
 
@@ -41,7 +41,7 @@ internal sealed class TestRing : VirtualTime<TestNode, Action>
     {
         this[node].IsUp = true;
         this[node].Start();
-        Meet(this[node]);
+        ConnectToRunningNodes(this[node]);
     }
 
     /// <summary>Applies changed options to a node as soon as its ring is stable, and connects it to any newly configured nodes.</summary>
@@ -49,32 +49,32 @@ internal sealed class TestRing : VirtualTime<TestNode, Action>
     {
         if (!this[node].Core.IsSettled)
         {
-            Schedule(Hop, () => Reconfigure(node, change));
+            Schedule(HopLatency, () => Reconfigure(node, change));
             return;
         }
 
         this[node].Reconfigure(change);
-        Meet(this[node]);
+        ConnectToRunningNodes(this[node]);
     }
 
-    private void Meet(TestNode node)
+    private void ConnectToRunningNodes(TestNode node)
     {
         foreach (var other in Nodes.Where(other => other != node && other.IsUp))
         {
-            if (!node.Reached.Contains(other.Position)) node.Gain(other.Position);
-            if (!other.Reached.Contains(node.Position)) other.Gain(node.Position);
+            if (!node.ReachablePeers.Contains(other.Position)) node.MarkReachable(other.Position);
+            if (!other.ReachablePeers.Contains(node.Position)) other.MarkReachable(node.Position);
         }
 
-        SpreadRows();
+        BroadcastConnectivity();
     }
 
-    public void Carry(int from, int to, byte[] packet)
+    public void SendPacket(int from, int to, byte[] packet)
     {
-        if (_cuts.Contains((from, to)) || Drop(from + 1, to + 1, packet)) return;
-        var boot = Nodes[from].Boot;
-        Schedule(Hop, () =>
+        if (_cuts.Contains((from, to)) || ShouldDrop(from + 1, to + 1, packet)) return;
+        var incarnation = Nodes[from].Incarnation;
+        Schedule(HopLatency, () =>
         {
-            if (Nodes[to].IsUp && !_cuts.Contains((from, to))) Nodes[to].Packet(from, boot, packet);
+            if (Nodes[to].IsUp && !_cuts.Contains((from, to))) Nodes[to].ReceivePacket(from, incarnation, packet);
         });
     }
 
@@ -83,18 +83,18 @@ internal sealed class TestRing : VirtualTime<TestNode, Action>
     {
         _cuts.Add((left - 1, right - 1));
         _cuts.Add((right - 1, left - 1));
-        this[left].Lose(right - 1);
-        this[right].Lose(left - 1);
-        SpreadRows();
+        this[left].MarkDead(right - 1);
+        this[right].MarkDead(left - 1);
+        BroadcastConnectivity();
     }
 
     public void Heal(int left, int right)
     {
         _cuts.Remove((left - 1, right - 1));
         _cuts.Remove((right - 1, left - 1));
-        this[left].Gain(right - 1);
-        this[right].Gain(left - 1);
-        SpreadRows();
+        this[left].MarkReachable(right - 1);
+        this[right].MarkReachable(left - 1);
+        BroadcastConnectivity();
     }
 
     public void Crash(int node)
@@ -102,8 +102,8 @@ internal sealed class TestRing : VirtualTime<TestNode, Action>
         this[node].IsUp = false;
         Schedule(TimeSpan.FromMilliseconds(120), () =>
         {
-            foreach (var other in Nodes.Where(other => other.IsUp)) other.Lose(node - 1);
-            SpreadRows();
+            foreach (var other in Nodes.Where(other => other.IsUp)) other.MarkDead(node - 1);
+            BroadcastConnectivity();
         });
     }
 
@@ -112,20 +112,20 @@ internal sealed class TestRing : VirtualTime<TestNode, Action>
         this[node].Restart();
         foreach (var other in Nodes.Where(other => other.IsUp && other != this[node]))
         {
-            other.Gain(node - 1);
-            this[node].Gain(other.Position);
+            other.MarkReachable(node - 1);
+            this[node].MarkReachable(other.Position);
         }
 
-        SpreadRows();
+        BroadcastConnectivity();
     }
 
     protected override void RunEvent(Action scheduledEvent) => scheduledEvent();
 
-    private void SpreadRows() => Schedule(TimeSpan.FromMilliseconds(1), () =>
+    private void BroadcastConnectivity() => Schedule(TimeSpan.FromMilliseconds(1), () =>
     {
         foreach (var node in Nodes.Where(node => node.IsUp))
         {
-            foreach (var other in node.Reached) Nodes[other].Row(node.Position, node.Boot, node.Reached.With(node.Position));
+            foreach (var other in node.ReachablePeers) Nodes[other].ReceiveConnectivityRow(node.Position, node.Incarnation, node.ReachablePeers.With(node.Position));
         }
     });
 }
@@ -140,19 +140,19 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
     public TestNode(TestRing ring, int position, TotemOptions options)
     {
         (_ring, Position, _options) = (ring, position, options);
-        Boot = new IncarnationId(7, ((ulong)(position + 1) << 32) + 1);
-        Core = new TotemNode(options, Boot.Short, 0, _reserved, 1400);
+        Incarnation = new IncarnationId(7, ((ulong)(position + 1) << 32) + 1);
+        Core = new TotemNode(options, Incarnation.Short, 0, _reserved, 1400);
     }
 
     public int Position { get; }
 
-    public IncarnationId Boot { get; private set; }
+    public IncarnationId Incarnation { get; private set; }
 
     public TotemNode Core { get; private set; }
 
     public bool IsUp { get; set; } = true;
 
-    public NodeSet Reached { get; private set; }
+    public NodeSet ReachablePeers { get; private set; }
 
     public List<string> Log { get; } = [];
 
@@ -162,7 +162,7 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
 
     public List<ulong> Failures { get; } = [];
 
-    public List<TotemLogEvent> Facts { get; } = [];
+    public List<TotemLogEvent> LogEvents { get; } = [];
 
     /// <summary>The node's latest ring confirmation: the ring, and the time at which all its members are known to have been in it.</summary>
     public (RingId Ring, Instant Since)? Confirmed { get; private set; }
@@ -173,11 +173,11 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
 
     public void Restart()
     {
-        Boot = new IncarnationId(7, Boot.Low + 1);
-        Core = new TotemNode(_options, Boot.Short, _reserved, _reserved + 1024, 1400);
+        Incarnation = new IncarnationId(7, Incarnation.Low + 1);
+        Core = new TotemNode(_options, Incarnation.Short, _reserved, _reserved + 1024, 1400);
         _reserved += 1024;
         IsUp = true;
-        Reached = NodeSet.Empty;
+        ReachablePeers = NodeSet.Empty;
         Core.Start(_ring.Now, this);
     }
 
@@ -185,7 +185,7 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
 
     public void OnTick() => Core.OnTick(_ring.Now, this);
 
-    public void Packet(int from, IncarnationId boot, byte[] packet) => Core.OnPacket(_ring.Now, _ring.Table[from], boot, packet, this);
+    public void ReceivePacket(int from, IncarnationId incarnation, byte[] packet) => Core.OnPacket(_ring.Now, _ring.Table[from], incarnation, packet, this);
 
     public void Reconfigure(Func<TotemOptions, TotemOptions> change)
     {
@@ -194,28 +194,28 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
     }
 
     /// <summary>Reports a peer as reachable, but only if both nodes have each other in their node tables, as the link layer requires.</summary>
-    public void Gain(int other)
+    public void MarkReachable(int other)
     {
-        if (!Knows(other) || !_ring.Nodes[other].Knows(Position)) return;
-        Reached = Reached.With(other);
-        Core.OnPeer(_ring.Now, _ring.Table[other], _ring.Nodes[other].Boot, PeerState.Reachable, PeerReason.Handshake, this);
+        if (!IsConfiguredWith(other) || !_ring.Nodes[other].IsConfiguredWith(Position)) return;
+        ReachablePeers = ReachablePeers.With(other);
+        Core.OnPeer(_ring.Now, _ring.Table[other], _ring.Nodes[other].Incarnation, PeerState.Reachable, PeerReason.Handshake, this);
     }
 
-    public void Lose(int other, PeerReason reason = PeerReason.Silent)
+    public void MarkDead(int other, PeerReason reason = PeerReason.Silent)
     {
-        Reached = Reached.Without(other);
-        Core.OnPeer(_ring.Now, _ring.Table[other], _ring.Nodes[other].Boot, PeerState.Dead, reason, this);
+        ReachablePeers = ReachablePeers.Without(other);
+        Core.OnPeer(_ring.Now, _ring.Table[other], _ring.Nodes[other].Incarnation, PeerState.Dead, reason, this);
     }
 
-    public void Row(int other, IncarnationId boot, NodeSet hears) => Core.OnRow(_ring.Now, _ring.Table[other], boot, _options.Nodes.Translate(hears, _ring.Table), this);
+    public void ReceiveConnectivityRow(int other, IncarnationId incarnation, NodeSet hears) => Core.OnRow(_ring.Now, _ring.Table[other], incarnation, _options.Nodes.Translate(hears, _ring.Table), this);
 
-    private bool Knows(int other) => _options.Nodes.TryGetPosition(_ring.Table[other], out _);
+    private bool IsConfiguredWith(int other) => _options.Nodes.TryGetPosition(_ring.Table[other], out _);
 
-    public void Submit(string text, DeliveryLevel level = DeliveryLevel.Agreed, LatencyHint whoWaits = LatencyHint.AnyMemberWaits) => Submit(System.Text.Encoding.UTF8.GetBytes(text), level, whoWaits);
+    public void Submit(string text, DeliveryLevel level = DeliveryLevel.Agreed, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) => Submit(System.Text.Encoding.UTF8.GetBytes(text), level, latencyHint);
 
-    public SubmitResult Submit(byte[] payload, DeliveryLevel level = DeliveryLevel.Agreed, LatencyHint whoWaits = LatencyHint.AnyMemberWaits)
+    public SubmitResult Submit(byte[] payload, DeliveryLevel level = DeliveryLevel.Agreed, LatencyHint latencyHint = LatencyHint.AnyMemberWaits)
     {
-        var result = Core.Submit(payload, level, 0, whoWaits);
+        var result = Core.Submit(payload, level, 0, latencyHint);
         Core.OnSubmitted(_ring.Now, this);
         return result;
     }
@@ -224,10 +224,10 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
 
     void ITotemEffects.Send(NodeSet targets, ReadOnlySpan<byte> packet)
     {
-        foreach (var to in _ring.Table.Translate(targets, _options.Nodes).Without(Position)) _ring.Carry(Position, to, packet.ToArray());
+        foreach (var to in _ring.Table.Translate(targets, _options.Nodes).Without(Position)) _ring.SendPacket(Position, to, packet.ToArray());
     }
 
-    void ITotemEffects.SendTo(int target, ReadOnlySpan<byte> packet) => _ring.Carry(Position, _ring.Table.Position(_options.Nodes[target]), packet.ToArray());
+    void ITotemEffects.SendTo(int target, ReadOnlySpan<byte> packet) => _ring.SendPacket(Position, _ring.Table.Position(_options.Nodes[target]), packet.ToArray());
 
     void ITotemEffects.Flush()
     {
@@ -266,7 +266,7 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
 
     void ITotemEffects.LogEvent(TotemLogEvent totemEvent)
     {
-        Facts.Add(totemEvent);
+        LogEvents.Add(totemEvent);
         Log.Add(totemEvent.ToString());
     }
 

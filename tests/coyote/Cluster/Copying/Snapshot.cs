@@ -28,7 +28,7 @@ internal sealed class Snapshot<T>
 
     private readonly SharingRules _rules;
     private readonly object[] _originals;
-    private readonly (Layout? Layout, bool IsArrayOfReferences, int Start)[] _repairs;
+    private readonly (ReferenceLayout? Layout, bool IsArrayOfReferences, int Start)[] _fixups;
     private readonly int[] _slots;
     private readonly object[] _copies;
 
@@ -36,12 +36,12 @@ internal sealed class Snapshot<T>
     public Snapshot(T root, SharingRules rules)
     {
         _rules = rules;
-        var walk = new Walk(rules);
-        walk.Add(root, "root");
-        walk.Finish();
-        _originals = [.. walk.Objects];
-        _repairs = [.. walk.Repairs];
-        _slots = [.. walk.Slots];
+        var traversal = new GraphTraversal(rules);
+        traversal.Add(root, "root");
+        traversal.Finish();
+        _originals = [.. traversal.Objects];
+        _fixups = [.. traversal.Fixups];
+        _slots = [.. traversal.Slots];
         _copies = new object[_originals.Length];
     }
 
@@ -59,13 +59,13 @@ internal sealed class Snapshot<T>
         var originals = _originals;
         var copies = _copies;
         for (var i = 0; i < originals.Length; i++) copies[i] = ShallowCopy(originals[i]);
-        for (var i = 0; i < _repairs.Length; i++)
+        for (var i = 0; i < _fixups.Length; i++)
         {
-            var (layout, isArrayOfReferences, start) = _repairs[i];
+            var (layout, isArrayOfReferences, start) = _fixups[i];
             if (isArrayOfReferences) FixReferences(Unsafe.As<object?[]>(copies[i]), start);
             else if (layout is null) continue;
-            else if (copies[i] is Array array) layout.FixElements(array, copies, _slots, start);
-            else layout.Fix(copies[i], copies, _slots, start);
+            else if (copies[i] is Array array) layout.RedirectElementReferences(array, copies, _slots, start);
+            else layout.RedirectReferences(copies[i], copies, _slots, start);
         }
         return (T)copies[0];
     }
@@ -83,68 +83,68 @@ internal sealed class Snapshot<T>
         (int)typeof(Unsafe).GetMethod(nameof(Unsafe.SizeOf))!.MakeGenericMethod(array.GetType().GetElementType()!).Invoke(null, null)!; // An array type has an element type.
 
     /// <summary>The single traversal of the graph, which records its objects and references.</summary>
-    private sealed class Walk(SharingRules rules)
+    private sealed class GraphTraversal(SharingRules rules)
     {
         private readonly Dictionary<object, int> _numbers = new(ReferenceEqualityComparer.Instance);
-        private readonly HashSet<object> _spares = new(ReferenceEqualityComparer.Instance);
-        private readonly Queue<object> _open = new();
+        private readonly HashSet<object> _pooled = new(ReferenceEqualityComparer.Instance);
+        private readonly Queue<object> _unvisited = new();
 
         public List<object> Objects { get; } = [];
 
-        public List<(Layout? Layout, bool IsArrayOfReferences, int Start)> Repairs { get; } = [];
+        public List<(ReferenceLayout? Layout, bool IsArrayOfReferences, int Start)> Fixups { get; } = [];
 
         public List<int> Slots { get; } = [];
 
         /// <summary>Registers an object and returns the one-based number of its copy, or 0 if it is null or shared between copies.</summary>
-        public int Add(object? value, string where)
+        public int Add(object? value, string fieldPath)
         {
-            if (value is null || IsShared(value, where)) return 0;
+            if (value is null || IsShared(value, fieldPath)) return 0;
             if (_numbers.TryGetValue(value, out var known)) return known;
             Objects.Add(value);
             _numbers.Add(value, Objects.Count);
-            _open.Enqueue(value);
+            _unvisited.Enqueue(value);
             return Objects.Count;
         }
 
         public void Finish()
         {
-            while (_open.TryDequeue(out var next)) Repairs.Add(Visit(next));
-            foreach (var spare in _spares)
+            while (_unvisited.TryDequeue(out var next)) Fixups.Add(Visit(next));
+            foreach (var pooledObject in _pooled)
             {
-                if (_numbers.ContainsKey(spare)) throw new NotSupportedException($"a {spare.GetType()} is in an object pool and in use at the same time");
+                if (_numbers.ContainsKey(pooledObject)) throw new NotSupportedException($"a {pooledObject.GetType()} is in an object pool and in use at the same time");
             }
         }
 
-        private (Layout? Layout, bool IsArrayOfReferences, int Start) Visit(object value)
+        private (ReferenceLayout? Layout, bool IsArrayOfReferences, int Start) Visit(object value)
         {
             var start = Slots.Count;
             var type = value.GetType();
             if (value is Array array) return VisitArray(array, type, start);
-            RefuseIdentityKeys(value, type);
+            RejectIdentityKeys(value, type);
             if (IsStack(type))
             {
-                foreach (var spare in (IEnumerable)value) if (!spare.GetType().IsValueType) _spares.Add(spare);
+                foreach (var pooledObject in (IEnumerable)value) if (!pooledObject.GetType().IsValueType) _pooled.Add(pooledObject);
             }
-            var layout = Layout.Of(type);
+            var layout = ReferenceLayout.ForType(type);
             var reference = 0;
             foreach (var target in layout.References(value))
             {
-                var where = layout.Name(reference++);
-                Slots.Add(IsStack(type) && target is Array { Length: > 0 } spares ? AddSpares(spares) : Add(target, where));
+                var fieldPath = layout.FormatFieldPath(reference++);
+                Slots.Add(IsStack(type) && target is Array { Length: > 0 } backingArray ? AddPoolArray(backingArray) : Add(target, fieldPath));
             }
             return (layout.Count == 0 ? null : layout, false, start);
         }
 
         /// <summary>Registers the backing array of a stack. The array is copied, but the pooled objects in it are shared.</summary>
-        private int AddSpares(Array spares)
+        private int AddPoolArray(Array backingArray)
         {
-            Objects.Add(spares);
-            _numbers.Add(spares, Objects.Count);
-            _open.Enqueue(spares);
+            Objects.Add(backingArray);
+            _numbers.Add(backingArray, Objects.Count);
+            _unvisited.Enqueue(backingArray);
             return Objects.Count;
         }
 
-        private (Layout? Layout, bool IsArrayOfReferences, int Start) VisitArray(Array array, Type type, int start)
+        private (ReferenceLayout? Layout, bool IsArrayOfReferences, int Start) VisitArray(Array array, Type type, int start)
         {
             var element = type.GetElementType()!; // An array type has an element type.
             if (!element.IsValueType)
@@ -154,34 +154,34 @@ internal sealed class Snapshot<T>
                     foreach (var item in array) if (Add(item, type.ToString()) != 0) throw new NotSupportedException($"cannot copy the multidimensional array {type}, because its element {item} is not shared");
                     return (null, false, start);
                 }
-                foreach (var item in array) Slots.Add(item is not null && _spares.Contains(item) ? 0 : Add(item, type.ToString()));
+                foreach (var item in array) Slots.Add(item is not null && _pooled.Contains(item) ? 0 : Add(item, type.ToString()));
                 return (null, true, start);
             }
-            var layout = Layout.Of(element);
+            var layout = ReferenceLayout.ForType(element);
             if (layout.Count == 0) return (null, false, start);
             foreach (var item in array)
             {
                 var reference = 0;
-                foreach (var target in layout.References(item!)) Slots.Add(Add(target, layout.Name(reference++)));
+                foreach (var target in layout.References(item!)) Slots.Add(Add(target, layout.FormatFieldPath(reference++)));
             }
             return (layout, false, start);
         }
 
-        private bool IsShared(object value, string where)
+        private bool IsShared(object value, string fieldPath)
         {
             if (value is string or Type or Pointer or Array { Length: 0 }) return true;
             if (value is Array { Rank: 1 } array && array is byte[] bytes && bytes.Length >= rules.ScratchBytesMin) return true;
-            if (value is Delegate call) return call.Target is null || IsShared(call.Target, where) || IsStateless(call.Target) ? true : throw new NotSupportedException($"cannot copy {where}: it is a delegate bound to {call.Target.GetType()}.{call.Method.Name}");
+            if (value is Delegate call) return call.Target is null || IsShared(call.Target, fieldPath) || IsStateless(call.Target) ? true : throw new NotSupportedException($"cannot copy {fieldPath}: it is a delegate bound to {call.Target.GetType()}.{call.Method.Name}");
             var type = value.GetType();
             return rules.IsShared(type) || type.Name.Contains("Comparer", StringComparison.Ordinal);
         }
 
-        private static bool IsStateless(object target) => Layout.Of(target.GetType()).Count == 0;
+        private static bool IsStateless(object target) => ReferenceLayout.ForType(target.GetType()).Count == 0;
 
         private static bool IsStack(Type type) => type.IsGenericType && type.GetGenericTypeDefinition() == typeof(Stack<>);
 
         /// <summary>Rejects a non-empty hash table whose keys are hashed by identity, because its copy would still hold the hash codes of the original keys.</summary>
-        private static void RefuseIdentityKeys(object value, Type type)
+        private static void RejectIdentityKeys(object value, Type type)
         {
             if (!type.IsGenericType) return;
             var definition = type.GetGenericTypeDefinition();

@@ -17,7 +17,7 @@ internal sealed class HashingRules
     public required HashSet<string> IgnoredFields { get; init; }
 
     /// <summary>Custom hash functions for the types that are not hashed field by field.</summary>
-    public required Dictionary<Type, Action<object, StateHasher>> Special { get; init; }
+    public required Dictionary<Type, Action<object, StateHasher>> CustomHashers { get; init; }
 }
 
 /// <summary>Hashes all state in an object graph that determines future behavior, with times relative to the current instant. Two states with the same hash are treated as equivalent.</summary>
@@ -30,8 +30,8 @@ internal sealed class StateHasher(HashingRules rules)
     private static readonly MethodInfo AddInstant = typeof(StateHasher).GetMethod(nameof(AddTime))!; // The method is declared below.
     private static readonly MethodInfo AddReference = typeof(StateHasher).GetMethod(nameof(AddObject))!; // The method is declared below.
 
-    private readonly Dictionary<Type, Action<object, StateHasher>> _walks = [];
-    private readonly Dictionary<Type, Delegate> _elementWalks = [];
+    private readonly Dictionary<Type, Action<object, StateHasher>> _hashFunctions = [];
+    private readonly Dictionary<Type, Delegate> _elementHashFunctions = [];
     private ulong _hash;
     private long _now;
     private int _depth;
@@ -67,14 +67,14 @@ internal sealed class StateHasher(HashingRules rules)
         var type = value.GetType();
         if (rules.Ignored.Contains(type) || type.Name.Contains("Comparer", StringComparison.Ordinal)) return;
         if (++_depth > DepthMax) throw new NotSupportedException($"{type} is nested more than {DepthMax} levels deep; the graph may contain a cycle");
-        if (rules.Special.TryGetValue(type, out var special)) special(value, this);
+        if (rules.CustomHashers.TryGetValue(type, out var customHasher)) customHasher(value, this);
         else if (value is string text) AddBytes(MemoryMarshal.AsBytes(text.AsSpan()));
         else if (value is Array array) AddArray(array, type.GetElementType()!); // An array type has an element type.
-        else WalkOf(type)(value, this);
+        else GetHashFunction(type)(value, this);
         _depth--;
     }
 
-    private Action<object, StateHasher> WalkOf(Type type) => _walks.TryGetValue(type, out var known) ? known : _walks[type] = Compile(type);
+    private Action<object, StateHasher> GetHashFunction(Type type) => _hashFunctions.TryGetValue(type, out var known) ? known : _hashFunctions[type] = Compile(type);
 
     private void AddArray(Array array, Type element)
     {
@@ -89,8 +89,8 @@ internal sealed class StateHasher(HashingRules rules)
         }
         else
         {
-            if (!_elementWalks.TryGetValue(element, out var walk)) _elementWalks.Add(element, walk = CompileElement(element));
-            Loop.Of(element)(array, walk, this);
+            if (!_elementHashFunctions.TryGetValue(element, out var walk)) _elementHashFunctions.Add(element, walk = CompileElement(element));
+            Loop.ForElementType(element)(array, walk, this);
         }
     }
 
@@ -105,7 +105,7 @@ internal sealed class StateHasher(HashingRules rules)
     {
         var method = new DynamicMethod($"Hash{type.Name}", null, [type.MakeByRefType(), typeof(StateHasher)], type.Module, skipVisibility: true);
         Emit(method.GetILGenerator(), type, []);
-        return method.CreateDelegate(typeof(ElementWalk<>).MakeGenericType(type));
+        return method.CreateDelegate(typeof(ElementHasher<>).MakeGenericType(type));
     }
 
     private void Emit(ILGenerator il, Type type, FieldInfo[] path)
@@ -114,18 +114,18 @@ internal sealed class StateHasher(HashingRules rules)
         {
             foreach (var field in level.GetFields(Declared).OrderBy(field => field.MetadataToken))
             {
-                if (rules.IgnoredFields.Contains($"{Plain(level)}.{field.Name}") || rules.Ignored.Contains(field.FieldType)) continue;
-                FieldInfo[] whole = [.. path, field];
-                if (field.FieldType == typeof(Instant)) Call(il, [.. whole, typeof(Instant).GetFields(Declared)[0]], AddInstant, isNumber: false);
-                else if (field.FieldType.IsPrimitive || field.FieldType.IsEnum) Call(il, whole, AddNumber, isNumber: true);
-                else if (field.FieldType.IsValueType) Emit(il, field.FieldType, whole);
-                else Call(il, whole, AddReference, isNumber: false);
+                if (rules.IgnoredFields.Contains($"{GetNameWithoutArity(level)}.{field.Name}") || rules.Ignored.Contains(field.FieldType)) continue;
+                FieldInfo[] fieldPath = [.. path, field];
+                if (field.FieldType == typeof(Instant)) EmitHashCall(il, [.. fieldPath, typeof(Instant).GetFields(Declared)[0]], AddInstant, isNumber: false);
+                else if (field.FieldType.IsPrimitive || field.FieldType.IsEnum) EmitHashCall(il, fieldPath, AddNumber, isNumber: true);
+                else if (field.FieldType.IsValueType) Emit(il, field.FieldType, fieldPath);
+                else EmitHashCall(il, fieldPath, AddReference, isNumber: false);
             }
         }
         if (path.Length == 0) il.Emit(OpCodes.Ret);
     }
 
-    private static void Call(ILGenerator il, FieldInfo[] path, MethodInfo method, bool isNumber)
+    private static void EmitHashCall(ILGenerator il, FieldInfo[] path, MethodInfo method, bool isNumber)
     {
         il.Emit(OpCodes.Ldarg_1);
         il.Emit(OpCodes.Ldarg_0);
@@ -135,24 +135,24 @@ internal sealed class StateHasher(HashingRules rules)
         il.Emit(OpCodes.Call, method);
     }
 
-    private static string Plain(Type type) => type.Name.Split('`')[0];
+    private static string GetNameWithoutArity(Type type) => type.Name.Split('`')[0];
 
     /// <summary>Provides loops over arrays whose element type is known only at run time.</summary>
     private static class Loop
     {
-        private static readonly ConcurrentDictionary<Type, Action<Array, Delegate, StateHasher>> Known = [];
+        private static readonly ConcurrentDictionary<Type, Action<Array, Delegate, StateHasher>> Cache = [];
 
-        public static Action<Array, Delegate, StateHasher> Of(Type element) => Known.GetOrAdd(element, static key =>
-            typeof(Loop).GetMethod(nameof(Over), BindingFlags.Static | BindingFlags.NonPublic)!.MakeGenericMethod(key) // The method is declared below.
+        public static Action<Array, Delegate, StateHasher> ForElementType(Type element) => Cache.GetOrAdd(element, static key =>
+            typeof(Loop).GetMethod(nameof(HashElements), BindingFlags.Static | BindingFlags.NonPublic)!.MakeGenericMethod(key) // The method is declared below.
                 .CreateDelegate<Action<Array, Delegate, StateHasher>>());
 
-        private static void Over<T>(Array array, Delegate walk, StateHasher hasher)
+        private static void HashElements<T>(Array array, Delegate walk, StateHasher hasher)
         {
-            var each = (ElementWalk<T>)walk;
+            var each = (ElementHasher<T>)walk;
             foreach (ref var element in ((T[])array).AsSpan()) each(ref element, hasher);
         }
     }
 }
 
 /// <summary>Adds one array element to the hash.</summary>
-internal delegate void ElementWalk<T>(ref T element, StateHasher hasher);
+internal delegate void ElementHasher<T>(ref T element, StateHasher hasher);

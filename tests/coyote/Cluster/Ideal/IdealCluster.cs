@@ -10,16 +10,16 @@ using Membership.Virtual;
 namespace Membership.Exploration.Cluster.Ideal;
 
 /// <summary>The faults and traffic that may occur in one iteration. Keep the numbers small, because the search is exhaustive.</summary>
-internal sealed record Faults
+internal sealed record FaultBudget
 {
     /// <summary>The number of nodes that may crash, each at any step.</summary>
     public int Crashes { get; init; }
 
     /// <summary>How many times the lowest node may be partitioned from the others. A partition can begin and heal at any step.</summary>
-    public int Cuts { get; init; }
+    public int Partitions { get; init; }
 
     /// <summary>The kind of message that may be lost. Any message of this kind is eligible.</summary>
-    public DatagramKind Lost { get; init; }
+    public DatagramKind LostKind { get; init; }
 
     /// <summary>The number of messages that may be lost.</summary>
     public int Losses { get; init; }
@@ -31,13 +31,13 @@ internal sealed record Faults
     public int Messages { get; init; }
 
     /// <summary>The fault budget as text, for the suite's description.</summary>
-    public string Text => $"{Crashes} crashes, {Cuts} partitions, {(Losses == 0 ? "nothing" : $"{Losses} {Describe.EnumName(Lost)} messages")} lost, {EarlyTimers} timers that fire early, {2 * Messages} messages";
+    public string Description => $"{Crashes} crashes, {Partitions} partitions, {(Losses == 0 ? "nothing" : $"{Losses} {Describe.EnumName(LostKind)} messages")} lost, {EarlyTimers} timers that fire early, {2 * Messages} messages";
 }
 
 /// <summary>A model of two or three nodes over ideal links. Each pair of nodes has a FIFO channel, and every change in reachability is reported at some later step.</summary>
 /// <remarks>
 /// The model is small enough for a bounded exhaustive search. In one step, the first message of a channel arrives, a node learns that a peer is reachable or unreachable,
-/// time advances to the earliest timer, or a fault occurs. Time advances only when nothing is in flight, except for <see cref="Faults.EarlyTimers"/>.
+/// time advances to the earliest timer, or a fault occurs. Time advances only when nothing is in flight, except for <see cref="FaultBudget.EarlyTimers"/>.
 /// </remarks>
 internal sealed class IdealCluster
 {
@@ -48,31 +48,31 @@ internal sealed class IdealCluster
     private const int StepsMax = 600;
 
     /// <summary>The number of idle token rotations after which time may advance although the token is still in flight.</summary>
-    private const int RoundsMax = 5;
+    private const int IdleRotationsMax = 5;
 
     /// <summary>The offset of the ring's packet kinds within the numbering of datagram kinds.</summary>
-    private const int FirstOfRing = 100;
+    private const int RingPacketKindOffset = 100;
 
-    private const int EndId = 1, TimeId = 2, CrashId = 10, CutId = 20, HealId = 21, LineId = 100, LoseId = 200, NewsId = 300;
+    private const int EndId = 1, TimeId = 2, CrashId = 10, PartitionId = 20, HealId = 21, DeliverId = 100, LoseId = 200, NotifyId = 300;
     private const int IdsMax = 64;
 
-    private readonly Queue<Packet>[] _lines;
-    private readonly Queue<News>[] _news;
+    private readonly Queue<Packet>[] _channels;
+    private readonly Queue<ReachabilityChange>[] _notifications;
     private readonly bool[,] _isCut;
     private readonly IdealNode[] _nodes;
     private readonly TotemOptions _totem;
     private readonly QuorumOptions _quorum;
     private readonly List<(IdealNode Node, ulong UpTo)> _reservations = [];
     private int _steps;
-    private int _tokensInTurn;
+    private int _consecutiveTokenHops;
 
     public IdealCluster(int nodes)
     {
         Nodes = new NodeTable(Enumerable.Range(1, nodes).Select(number => new NodeId((ushort)number)));
         _totem = new TotemOptions { Nodes = Nodes, Self = Nodes[0], WindowFrames = 64, WindowBytes = 8000, VisitBytes = 4000, QueueBytesMax = 2000, MessageBytesMax = 1000 };
         _quorum = new QuorumOptions { Self = Nodes[0], Voters = [.. Nodes.Nodes(Nodes.All).Select(node => new Voter(node, 1))] };
-        (_lines, _news, _isCut) = (new Queue<Packet>[nodes * nodes], new Queue<News>[nodes * nodes], new bool[nodes, nodes]);
-        for (var line = 0; line < _lines.Length; line++) (_lines[line], _news[line]) = (new(), new());
+        (_channels, _notifications, _isCut) = (new Queue<Packet>[nodes * nodes], new Queue<ReachabilityChange>[nodes * nodes], new bool[nodes, nodes]);
+        for (var channel = 0; channel < _channels.Length; channel++) (_channels[channel], _notifications[channel]) = (new(), new());
         _nodes = [.. Enumerable.Range(0, nodes).Select(position => new IdealNode(this, position))];
     }
 
@@ -82,7 +82,7 @@ internal sealed class IdealCluster
         public PacketKind Kind => Row is null ? (PacketKind)Bytes[0] : default;
     }
 
-    private readonly record struct News(IncarnationId Boot, bool IsReachable);
+    private readonly record struct ReachabilityChange(IncarnationId Boot, bool IsReachable);
 
     public NodeTable Nodes { get; }
 
@@ -90,9 +90,9 @@ internal sealed class IdealCluster
 
     public HistoryChecker History { get; } = new();
 
-    public Dictionary<RingId, NodeSet> Proposed { get; } = [];
+    public Dictionary<RingId, NodeSet> ProposedMembers { get; } = [];
 
-    private static Faults Nothing { get; } = new();
+    private static FaultBudget NoFaults { get; } = new();
 
     /// <summary>Starts all nodes and queues a notification for each that all its peers are reachable.</summary>
     public void StartAll()
@@ -101,47 +101,47 @@ internal sealed class IdealCluster
         FinishReservations();
         foreach (var node in _nodes)
         {
-            foreach (var other in _nodes) Announce(node, other, isReachable: true);
+            foreach (var other in _nodes) QueueNotification(node, other, isReachable: true);
         }
     }
 
     /// <summary>Runs the default schedule until all nodes are in one view.</summary>
-    public void Form()
+    public void FormRing()
     {
         StartAll();
-        while (!IsTogether(Nodes.All)) DoFirst();
-        for (var rotations = 0; rotations < 20; rotations++) DoFirst();
+        while (!HasConverged(Nodes.All)) RunDefaultStep();
+        for (var rotations = 0; rotations < 20; rotations++) RunDefaultStep();
     }
 
     public void Send(IdealNode from, int to, ReadOnlySpan<byte> packet)
     {
-        if (!_isCut[from.Position, to] && _nodes[to].IsUp) _lines[Line(from.Position, to)].Enqueue(new Packet(packet.ToArray(), from.Boot, null));
+        if (!_isCut[from.Position, to] && _nodes[to].IsUp) _channels[GetChannelIndex(from.Position, to)].Enqueue(new Packet(packet.ToArray(), from.Boot, null));
     }
 
     /// <summary>Sends a node's connectivity report to the peers that it can reach.</summary>
-    public void SendRow(IdealNode from, NodeSet reached)
+    public void SendConnectivityReport(IdealNode from, NodeSet reached)
     {
         foreach (var to in reached.Without(from.Position))
         {
-            if (!_isCut[from.Position, to] && _nodes[to].IsUp) _lines[Line(from.Position, to)].Enqueue(new Packet([], from.Boot, reached));
+            if (!_isCut[from.Position, to] && _nodes[to].IsUp) _channels[GetChannelIndex(from.Position, to)].Enqueue(new Packet([], from.Boot, reached));
         }
     }
 
-    public void Reserved(IdealNode node, ulong upTo) => _reservations.Add((node, upTo));
+    public void QueueReservation(IdealNode node, ulong upTo) => _reservations.Add((node, upTo));
 
-    public void Tell(IdealNode node, object what)
+    public void Trace(IdealNode node, object what)
     {
-        if (_told is not { } told) return;
-        told($"{Now.Nanoseconds / 1e6,10:F3} {Nodes[node.Position]} {(what is TotemLogEvent fact ? Describe.Format(fact, Nodes) : what is QuorumState state ? Describe.Format(state) : what)}");
+        if (_traceSink is not { } sink) return;
+        sink($"{Now.Nanoseconds / 1e6,10:F3} {Nodes[node.Position]} {(what is TotemLogEvent fact ? Describe.Format(fact, Nodes) : what is QuorumState state ? Describe.Format(state) : what)}");
     }
 
-    private Action<string>? _told;
+    private Action<string>? _traceSink;
 
     /// <summary>Runs one iteration. It ends when the cluster is idle and the explorer injects no further fault, or when the explorer reaches a state that it has already seen.</summary>
-    public void Explore(IExploration exploration, Faults faults, StateHasher hasher)
+    public void Explore(IExploration exploration, FaultBudget faults, StateHasher hasher)
     {
-        if (exploration.IsTold) _told = exploration.Tell;
-        var left = new Left { Crashes = faults.Crashes, Cuts = faults.Cuts, Losses = faults.Losses, Early = faults.EarlyTimers };
+        if (exploration.IsLogging) _traceSink = exploration.Log;
+        var remaining = new RemainingFaults { Crashes = faults.Crashes, Partitions = faults.Partitions, Losses = faults.Losses, EarlyTimers = faults.EarlyTimers };
         Span<byte> payload = stackalloc byte[4];
         for (var i = 0; i < faults.Messages; i++)
         {
@@ -151,30 +151,30 @@ internal sealed class IdealCluster
             _nodes[^1].Submit(payload, DeliveryLevel.Agreed);
         }
         Span<int> ids = stackalloc int[IdsMax];
-        Span<int> places = stackalloc int[IdsMax];
+        Span<int> positions = stackalloc int[IdsMax];
         for (_steps = 0; ; _steps++)
         {
             exploration.Assert(_steps < StepsMax, $"I14: the nodes that can reach each other have not formed one view after {StepsMax} steps");
-            var count = Enabled(faults, left, ids, places);
+            var count = CollectEnabledSteps(faults, remaining, ids, positions);
             exploration.Assert(count > 0, "the model is deadlocked: no step is enabled, but the cluster has not converged");
-            var chosen = count == 1 ? ids[0] : ids[exploration.PickNext(ids[..count], places[..count])];
+            var chosen = count == 1 ? ids[0] : ids[exploration.PickNext(ids[..count], positions[..count])];
             if (chosen == EndId) break;
             try
             {
-                Do(chosen, left);
+                RunStep(chosen, remaining);
             }
-            catch (Exception broken) when (broken is InvariantBrokenException or PromiseBrokenException)
+            catch (Exception broken) when (broken is InvariantBrokenException or InvariantViolationException)
             {
                 exploration.Assert(false, broken.Message);
             }
-            if (History.Violations.Count > 0) exploration.Assert(false, $"{History.Violations[0].Id}: {History.Violations[0].Sentence}");
-            exploration.Observe(Fingerprint(left, hasher));
+            if (History.Violations.Count > 0) exploration.Assert(false, $"{History.Violations[0].Id}: {History.Violations[0].Description}");
+            exploration.Observe(Fingerprint(remaining, hasher));
         }
-        JudgeEnd(exploration);
+        CheckFinalHistory(exploration);
     }
 
     /// <summary>Runs the checks on the complete history, which require that no delivery is outstanding. Only converged iterations get here, because the explorer aborts those that hit a bound or a known state.</summary>
-    private void JudgeEnd(IExploration exploration)
+    private void CheckFinalHistory(IExploration exploration)
     {
         List<int> up = [];
         foreach (var node in _nodes)
@@ -184,25 +184,25 @@ internal sealed class IdealCluster
             up.Add(node.Incarnation);
         }
         History.Finish(new HistoryEnding { IsQuiesced = true, Cliques = [up] });
-        if (History.Violations.Count > 0) exploration.Assert(false, $"{History.Violations[0].Id}: {History.Violations[0].Sentence}");
+        if (History.Violations.Count > 0) exploration.Assert(false, $"{History.Violations[0].Id}: {History.Violations[0].Description}");
     }
 
     /// <summary>The unused part of the fault budget.</summary>
-    private sealed class Left
+    private sealed class RemainingFaults
     {
         public int Crashes { get; set; }
 
-        public int Cuts { get; set; }
+        public int Partitions { get; set; }
 
         public int Losses { get; set; }
 
-        public int Early { get; set; }
+        public int EarlyTimers { get; set; }
 
-        public bool IsCutNow { get; set; }
+        public bool IsPartitioned { get; set; }
     }
 
     /// <summary>Lists the enabled steps and returns their count. Messages and notifications come first, in node order, then time, then faults. The first entry is the default, fault-free choice.</summary>
-    private int Enabled(Faults faults, Left left, Span<int> ids, Span<int> places)
+    private int CollectEnabledSteps(FaultBudget faults, RemainingFaults remaining, Span<int> ids, Span<int> positions)
     {
         var count = 0;
         var size = _nodes.Length;
@@ -211,73 +211,73 @@ internal sealed class IdealCluster
         {
             for (var from = 0; from < size; from++)
             {
-                if (_news[Line(from, to)].Count > 0) (ids[count], places[count++]) = (NewsId + (from * size) + to, to);
-                if (_lines[Line(from, to)].Count > 0) (ids[count], places[count++]) = (LineId + (from * size) + to, to);
+                if (_notifications[GetChannelIndex(from, to)].Count > 0) (ids[count], positions[count++]) = (NotifyId + (from * size) + to, to);
+                if (_channels[GetChannelIndex(from, to)].Count > 0) (ids[count], positions[count++]) = (DeliverId + (from * size) + to, to);
             }
         }
-        var isAtRest = isQuiet && (left.IsCutNow ? IsTogether(NodeSet.Of(0)) && IsTogether(Nodes.All.Without(0)) : IsTogether(Nodes.All));
-        if (isAtRest) (ids[count], places[count++]) = (left.IsCutNow ? HealId : EndId, size);
-        if ((isQuiet && !isAtRest) || (!isQuiet && left.Early > 0)) (ids[count], places[count++]) = (TimeId, size);
-        if (left.Crashes > 0)
+        var hasConverged = isQuiet && (remaining.IsPartitioned ? HasConverged(NodeSet.Of(0)) && HasConverged(Nodes.All.Without(0)) : HasConverged(Nodes.All));
+        if (hasConverged) (ids[count], positions[count++]) = (remaining.IsPartitioned ? HealId : EndId, size);
+        if ((isQuiet && !hasConverged) || (!isQuiet && remaining.EarlyTimers > 0)) (ids[count], positions[count++]) = (TimeId, size);
+        if (remaining.Crashes > 0)
         {
-            foreach (var node in _nodes) if (node.IsUp) (ids[count], places[count++]) = (CrashId + node.Position, node.Position);
+            foreach (var node in _nodes) if (node.IsUp) (ids[count], positions[count++]) = (CrashId + node.Position, node.Position);
         }
-        if (left.Cuts > 0 && !left.IsCutNow) (ids[count], places[count++]) = (CutId, size);
-        if (left.IsCutNow && !isAtRest) (ids[count], places[count++]) = (HealId, size);
-        if (left.Losses == 0) return count;
-        for (var line = 0; line < size * size; line++)
+        if (remaining.Partitions > 0 && !remaining.IsPartitioned) (ids[count], positions[count++]) = (PartitionId, size);
+        if (remaining.IsPartitioned && !hasConverged) (ids[count], positions[count++]) = (HealId, size);
+        if (remaining.Losses == 0) return count;
+        for (var channel = 0; channel < size * size; channel++)
         {
-            if (_lines[line].TryPeek(out var packet) && packet.Kind == PacketOf(faults.Lost)) (ids[count], places[count++]) = (LoseId + line, line % size);
+            if (_channels[channel].TryPeek(out var packet) && packet.Kind == ToPacketKind(faults.LostKind)) (ids[count], positions[count++]) = (LoseId + channel, channel % size);
         }
         return count;
     }
 
-    private static PacketKind PacketOf(DatagramKind kind) => (PacketKind)((int)kind - FirstOfRing);
+    private static PacketKind ToPacketKind(DatagramKind kind) => (PacketKind)((int)kind - RingPacketKindOffset);
 
-    private void Do(int id, Left left)
+    private void RunStep(int id, RemainingFaults remaining)
     {
         var size = _nodes.Length;
         switch (id)
         {
             case TimeId:
-                if (!IsQuiet()) left.Early--;
-                PassTime();
+                if (!IsQuiet()) remaining.EarlyTimers--;
+                AdvanceToNextTimer();
                 break;
-            case CutId: left.Cuts--; left.IsCutNow = true; SetCut(true); break;
-            case HealId: left.IsCutNow = false; SetCut(false); break;
-            case >= NewsId: Learn((id - NewsId) / size, (id - NewsId) % size); break;
-            case >= LoseId: left.Losses--; _lines[id - LoseId].Dequeue(); break;
-            case >= LineId: Arrive((id - LineId) / size, (id - LineId) % size); break;
-            default: left.Crashes--; Crash(_nodes[id - CrashId]); break;
+            case PartitionId: remaining.Partitions--; remaining.IsPartitioned = true; SetPartitioned(true); break;
+            case HealId: remaining.IsPartitioned = false; SetPartitioned(false); break;
+            case >= NotifyId: DeliverNotification((id - NotifyId) / size, (id - NotifyId) % size); break;
+            case >= LoseId: remaining.Losses--; _channels[id - LoseId].Dequeue(); break;
+            case >= DeliverId: DeliverPacket((id - DeliverId) / size, (id - DeliverId) % size); break;
+            default: remaining.Crashes--; Crash(_nodes[id - CrashId]); break;
         }
         FinishReservations();
     }
 
-    private void DoFirst()
+    private void RunDefaultStep()
     {
         Span<int> ids = stackalloc int[IdsMax];
-        Span<int> places = stackalloc int[IdsMax];
-        var left = new Left();
-        if (Enabled(Nothing, left, ids, places) > 0 && ids[0] != EndId) Do(ids[0], left);
-        else PassTime();
+        Span<int> positions = stackalloc int[IdsMax];
+        var remaining = new RemainingFaults();
+        if (CollectEnabledSteps(NoFaults, remaining, ids, positions) > 0 && ids[0] != EndId) RunStep(ids[0], remaining);
+        else AdvanceToNextTimer();
     }
 
-    private void Arrive(int from, int to)
+    private void DeliverPacket(int from, int to)
     {
-        var packet = _lines[Line(from, to)].Dequeue();
-        _tokensInTurn = packet.Kind == PacketKind.Token ? _tokensInTurn + 1 : 0;
+        var packet = _channels[GetChannelIndex(from, to)].Dequeue();
+        _consecutiveTokenHops = packet.Kind == PacketKind.Token ? _consecutiveTokenHops + 1 : 0;
         if (!_nodes[to].IsUp) return;
-        if (packet.Row is { } row) _nodes[to].LearnRow(from, packet.Boot, row);
+        if (packet.Row is { } row) _nodes[to].OnConnectivityReport(from, packet.Boot, row);
         else _nodes[to].Receive(from, packet.Boot, packet.Bytes);
     }
 
-    private void Learn(int about, int who)
+    private void DeliverNotification(int peer, int observer)
     {
-        var news = _news[Line(about, who)].Dequeue();
-        if (_nodes[who].IsUp) _nodes[who].Learn(about, news.Boot, news.IsReachable);
+        var change = _notifications[GetChannelIndex(peer, observer)].Dequeue();
+        if (_nodes[observer].IsUp) _nodes[observer].OnReachabilityChanged(peer, change.Boot, change.IsReachable);
     }
 
-    private void PassTime()
+    private void AdvanceToNextTimer()
     {
         var earliest = Instant.Never;
         foreach (var node in _nodes)
@@ -287,7 +287,7 @@ internal sealed class IdealCluster
             if (node.Quorum!.NextDeadline < earliest) earliest = node.Quorum.NextDeadline; // Ring and Quorum are null together.
         }
         if (earliest == Instant.Never) return;
-        _tokensInTurn = 0;
+        _consecutiveTokenHops = 0;
         if (earliest > Now) Now = earliest;
         foreach (var node in _nodes)
         {
@@ -297,35 +297,35 @@ internal sealed class IdealCluster
         }
     }
 
-    private void Crash(IdealNode gone)
+    private void Crash(IdealNode crashed)
     {
-        gone.Crash();
+        crashed.Crash();
         for (var other = 0; other < _nodes.Length; other++)
         {
-            _lines[Line(other, gone.Position)].Clear();
-            if (!_isCut[gone.Position, other]) Announce(_nodes[other], gone, isReachable: false);
+            _channels[GetChannelIndex(other, crashed.Position)].Clear();
+            if (!_isCut[crashed.Position, other]) QueueNotification(_nodes[other], crashed, isReachable: false);
         }
     }
 
-    private void SetCut(bool isCut)
+    private void SetPartitioned(bool isCut)
     {
         for (var other = 1; other < _nodes.Length; other++)
         {
             _isCut[0, other] = _isCut[other, 0] = isCut;
             if (isCut)
             {
-                _lines[Line(0, other)].Clear();
-                _lines[Line(other, 0)].Clear();
+                _channels[GetChannelIndex(0, other)].Clear();
+                _channels[GetChannelIndex(other, 0)].Clear();
             }
-            Announce(_nodes[0], _nodes[other], !isCut);
-            Announce(_nodes[other], _nodes[0], !isCut);
+            QueueNotification(_nodes[0], _nodes[other], !isCut);
+            QueueNotification(_nodes[other], _nodes[0], !isCut);
         }
     }
 
-    private void Announce(IdealNode who, IdealNode about, bool isReachable)
+    private void QueueNotification(IdealNode observer, IdealNode peer, bool isReachable)
     {
-        if (who == about || !who.IsUp || (isReachable && !about.IsUp)) return;
-        _news[Line(about.Position, who.Position)].Enqueue(new News(about.Boot, isReachable));
+        if (observer == peer || !observer.IsUp || (isReachable && !peer.IsUp)) return;
+        _notifications[GetChannelIndex(peer.Position, observer.Position)].Enqueue(new ReachabilityChange(peer.Boot, isReachable));
     }
 
     private void FinishReservations()
@@ -335,27 +335,27 @@ internal sealed class IdealCluster
         _reservations.Clear();
     }
 
-    private int Line(int from, int to) => (from * _nodes.Length) + to;
+    private int GetChannelIndex(int from, int to) => (from * _nodes.Length) + to;
 
     /// <summary>Returns whether time may advance: nothing is in flight, or only a token that has completed several idle rotations.</summary>
     private bool IsQuiet()
     {
-        foreach (var news in _news) if (news.Count > 0) return false;
+        foreach (var queue in _notifications) if (queue.Count > 0) return false;
         var packets = 0;
-        foreach (var line in _lines)
+        foreach (var channel in _channels)
         {
-            packets += line.Count;
-            if (line.TryPeek(out var packet) && packet.Kind != PacketKind.Token) return false;
+            packets += channel.Count;
+            if (channel.TryPeek(out var packet) && packet.Kind != PacketKind.Token) return false;
         }
-        return packets == 0 || (packets == 1 && _tokensInTurn >= RoundsMax * _nodes.Length);
+        return packets == 0 || (packets == 1 && _consecutiveTokenHops >= IdleRotationsMax * _nodes.Length);
     }
 
     /// <summary>Returns whether the running nodes of a partition share a view of exactly those nodes, have delivered equally many messages in it, and have nothing outstanding. Empty channels alone prove nothing, because the token may have been lost.</summary>
-    private bool IsTogether(NodeSet side)
+    private bool HasConverged(NodeSet partition)
     {
         IdealNode? first = null;
         var up = 0;
-        foreach (var position in side)
+        foreach (var position in partition)
         {
             var node = _nodes[position];
             if (!node.IsUp) continue;
@@ -366,27 +366,27 @@ internal sealed class IdealCluster
         return first is null || first.View!.Members.Count == up; // An idle node has a view.
     }
 
-    private static bool IsIdle(IdealNode node) => node is { View: not null, Owed: 0, Ring: { State: TotemState.Operational, QueuedMessages: 0 }, Quorum.State.IsSynchronizing: false };
+    private static bool IsIdle(IdealNode node) => node is { View: not null, OutstandingMessages: 0, Ring: { State: TotemState.Operational, QueuedMessages: 0 }, Quorum.State.IsSynchronizing: false };
 
-    private ulong Fingerprint(Left left, StateHasher hasher)
+    private ulong Fingerprint(RemainingFaults remaining, StateHasher hasher)
     {
-        foreach (var node in _nodes) node.Refresh(hasher);
+        foreach (var node in _nodes) node.RefreshStateHash(hasher);
         hasher.Begin(Now);
-        hasher.Add((uint)left.Crashes | ((uint)left.Cuts << 4) | ((uint)left.Losses << 8) | ((uint)left.Early << 12) | (left.IsCutNow ? 1u << 16 : 0) | ((uint)_tokensInTurn << 20));
+        hasher.Add((uint)remaining.Crashes | ((uint)remaining.Partitions << 4) | ((uint)remaining.Losses << 8) | ((uint)remaining.EarlyTimers << 12) | (remaining.IsPartitioned ? 1u << 16 : 0) | ((uint)_consecutiveTokenHops << 20));
         foreach (var node in _nodes) hasher.Add((long)node.StateHash);
-        foreach (var line in _lines)
+        foreach (var channel in _channels)
         {
-            hasher.Add(line.Count);
-            foreach (var packet in line)
+            hasher.Add(channel.Count);
+            foreach (var packet in channel)
             {
                 hasher.AddBytes(packet.Bytes);
                 hasher.Add((long)(packet.Row?.Bits ?? ulong.MaxValue));
             }
         }
-        foreach (var news in _news)
+        foreach (var queue in _notifications)
         {
-            hasher.Add(news.Count);
-            foreach (var item in news) hasher.Add(item.IsReachable ? 1 : 0);
+            hasher.Add(queue.Count);
+            foreach (var item in queue) hasher.Add(item.IsReachable ? 1 : 0);
         }
         return hasher.End();
     }

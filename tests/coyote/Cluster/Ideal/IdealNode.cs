@@ -11,9 +11,9 @@ namespace Membership.Exploration.Cluster.Ideal;
 internal sealed class IdealNode : ITotemEffects, IQuorumEffects
 {
     private readonly IdealCluster _cluster;
-    private ulong _boots;
+    private ulong _startCount;
     private bool _hasSubmitted;
-    private bool _isTouched = true;
+    private bool _isHashStale = true;
     private Instant _hashedAt;
 
     public IdealNode(IdealCluster cluster, int position) => (_cluster, Position) = (cluster, position);
@@ -32,72 +32,72 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
     public View? View { get; private set; }
 
     /// <summary>A running hash of this incarnation's views and deliveries, in order. It is part of the state, because the history checks depend on those events.</summary>
-    public ulong Seen { get; private set; }
+    public ulong HistoryHash { get; private set; }
 
     /// <summary>A running hash of the submitted payloads. Together with the send queue's counters, it identifies the queue's content.</summary>
-    public ulong Submitted { get; private set; }
+    public ulong SubmittedHash { get; private set; }
 
     /// <summary>The number of this node's accepted messages, including quorum messages, that it has neither delivered nor reported as failed.</summary>
-    public int Owed { get; private set; }
+    public int OutstandingMessages { get; private set; }
 
     /// <summary>The number of messages delivered in <see cref="View"/>.</summary>
     public int DeliveredInView { get; private set; }
 
     /// <summary>The highest ring sequence number reserved on this node's disk.</summary>
-    public ulong Reserved { get; private set; }
+    public ulong ReservedRingSequence { get; private set; }
 
     public QuorumRecord? Record { get; private set; }
 
     /// <summary>The nodes that this node can reach, including itself.</summary>
-    public NodeSet Reached { get; private set; }
+    public NodeSet ReachableNodes { get; private set; }
 
     public bool IsUp => Ring is not null;
 
     public void Start(TotemOptions totem, QuorumOptions quorum)
     {
-        _boots++;
-        Boot = new IncarnationId(0, ((ulong)(Position + 1) << 32) | _boots);
-        Incarnation = _cluster.History.Begin(new ViewMember(totem.Self, Boot.Short));
-        Ring = new TotemNode(totem, Boot.Short, Reserved, Reserved, IdealCluster.FrameBytes);
+        _startCount++;
+        Boot = new IncarnationId(0, ((ulong)(Position + 1) << 32) | _startCount);
+        Incarnation = _cluster.History.AddIncarnation(new ViewMember(totem.Self, Boot.Short));
+        Ring = new TotemNode(totem, Boot.Short, ReservedRingSequence, ReservedRingSequence, IdealCluster.FrameBytes);
         Quorum = new QuorumNode(quorum, Boot.Short, Record);
-        (View, Seen, Submitted, Reached) = (null, 0, 0, NodeSet.Of(Position));
-        (Owed, DeliveredInView) = (0, 0);
+        (View, HistoryHash, SubmittedHash, ReachableNodes) = (null, 0, 0, NodeSet.Of(Position));
+        (OutstandingMessages, DeliveredInView) = (0, 0);
         Ring.Start(_cluster.Now, this);
-        Drain();
+        FlushSubmissions();
     }
 
     public void Crash()
     {
         _cluster.History.Crashed(Incarnation, _cluster.Now.Nanoseconds);
         (Ring, Quorum, View) = (null, null, null);
-        _isTouched = true;
+        _isHashStale = true;
     }
 
     public void Tick()
     {
         Ring!.OnTick(_cluster.Now, this); // The node is running.
         Quorum!.OnTick(_cluster.Now, this); // The node is running.
-        Drain();
+        FlushSubmissions();
     }
 
     public void Receive(int from, IncarnationId boot, ReadOnlySpan<byte> packet)
     {
         Ring!.OnPacket(_cluster.Now, _cluster.Nodes[from], boot, packet, this); // The node is running.
-        Drain();
+        FlushSubmissions();
     }
 
-    public void Learn(int peer, IncarnationId boot, bool isReachable)
+    public void OnReachabilityChanged(int peer, IncarnationId boot, bool isReachable)
     {
         Ring!.OnPeer(_cluster.Now, _cluster.Nodes[peer], boot, isReachable ? PeerState.Reachable : PeerState.Dead, isReachable ? PeerReason.Handshake : PeerReason.Silent, this); // The node is running.
-        Reached = isReachable ? Reached.With(peer) : Reached.Without(peer);
-        _cluster.SendRow(this, Reached);
-        Drain();
+        ReachableNodes = isReachable ? ReachableNodes.With(peer) : ReachableNodes.Without(peer);
+        _cluster.SendConnectivityReport(this, ReachableNodes);
+        FlushSubmissions();
     }
 
-    public void LearnRow(int peer, IncarnationId boot, NodeSet reached)
+    public void OnConnectivityReport(int peer, IncarnationId boot, NodeSet reached)
     {
         Ring!.OnRow(_cluster.Now, _cluster.Nodes[peer], boot, reached, this); // The node is running.
-        Drain();
+        FlushSubmissions();
     }
 
     public void Submit(ReadOnlySpan<byte> payload, DeliveryLevel level)
@@ -105,17 +105,17 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
         if (Ring is not { } ring) return;
         var result = ring.Submit(payload, level, ServiceId.Raw);
         if (result.Status != SubmitStatus.Accepted) return;
-        Owed++;
-        Submitted = KeyedHashCipherSuite.Fold(Submitted, payload);
-        _cluster.History.Sent(Incarnation, _cluster.Now.Nanoseconds, result.Counter, KeyedHashCipherSuite.Fold(0, payload), payload.Length, level);
+        OutstandingMessages++;
+        SubmittedHash = KeyedHashCipherSuite.ComputeHash(SubmittedHash, payload);
+        _cluster.History.Sent(Incarnation, _cluster.Now.Nanoseconds, result.Counter, KeyedHashCipherSuite.ComputeHash(0, payload), payload.Length, level);
         ring.OnSubmitted(_cluster.Now, this);
-        Drain();
+        FlushSubmissions();
     }
 
     /// <summary>Lets the ring send the messages that the quorum core submitted during the last call, as the real node does.</summary>
-    private void Drain()
+    private void FlushSubmissions()
     {
-        _isTouched = true;
+        _isHashStale = true;
         while (_hasSubmitted && Ring is { } ring)
         {
             _hasSubmitted = false;
@@ -136,16 +136,16 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
 
     void ITotemEffects.Deliver(in Delivery delivery, ReadOnlySpan<byte> payload)
     {
-        Seen = KeyedHashCipherSuite.Fold(Seen ^ delivery.Seq.Value ^ (delivery.Counter << 20) ^ ((ulong)delivery.Sender.Value << 40), payload);
+        HistoryHash = KeyedHashCipherSuite.ComputeHash(HistoryHash ^ delivery.Seq.Value ^ (delivery.Counter << 20) ^ ((ulong)delivery.Sender.Value << 40), payload);
         DeliveredInView++;
-        if (delivery.Sender == _cluster.Nodes[Position]) Owed--;
+        if (delivery.Sender == _cluster.Nodes[Position]) OutstandingMessages--;
         if (delivery.Service == ServiceId.Quorum) Quorum!.OnMessage(_cluster.Now, delivery, payload, this); // The node is running.
-        else _cluster.History.Delivered(Incarnation, _cluster.Now.Nanoseconds, delivery, KeyedHashCipherSuite.Fold(0, payload), payload.Length);
+        else _cluster.History.Delivered(Incarnation, _cluster.Now.Nanoseconds, delivery, KeyedHashCipherSuite.ComputeHash(0, payload), payload.Length);
     }
 
     void ITotemEffects.InstallView(View view)
     {
-        Seen = KeyedHashCipherSuite.Fold(Seen ^ view.Id.Ring.Sequence ^ (view.Id.OldRing.Sequence << 32), []);
+        HistoryHash = KeyedHashCipherSuite.ComputeHash(HistoryHash ^ view.Id.Ring.Sequence ^ (view.Id.OldRing.Sequence << 32), []);
         _cluster.History.Installed(Incarnation, _cluster.Now.Nanoseconds, view.Id, view.Members);
         if (!view.Transitional) (View, DeliveredInView) = (view, 0);
         Quorum!.OnView(_cluster.Now, view, this); // The node is running.
@@ -155,7 +155,7 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
 
     void ITotemEffects.Failed(ulong counter)
     {
-        Owed--;
+        OutstandingMessages--;
         _cluster.History.Failed(Incarnation, _cluster.Now.Nanoseconds, counter);
     }
 
@@ -163,13 +163,13 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
     public void OnReserved(ulong upTo)
     {
         Ring?.OnReserved(_cluster.Now, upTo, this);
-        Drain();
+        FlushSubmissions();
     }
 
     void ITotemEffects.Reserve(ulong upTo)
     {
-        Reserved = upTo;
-        _cluster.Reserved(this, upTo);
+        ReservedRingSequence = upTo;
+        _cluster.QueueReservation(this, upTo);
     }
 
     void ITotemEffects.Neighbours(NodeSet neighbours)
@@ -182,10 +182,10 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
 
     void ITotemEffects.LogEvent(TotemLogEvent totemEvent)
     {
-        if (totemEvent is TotemLogEvent.Consensus consensus) _cluster.Proposed[consensus.Ring] = consensus.Members;
-        if (totemEvent is TotemLogEvent.Recovering recovering && _cluster.Proposed.TryGetValue(recovering.Ring, out var members))
+        if (totemEvent is TotemLogEvent.Consensus consensus) _cluster.ProposedMembers[consensus.Ring] = consensus.Members;
+        if (totemEvent is TotemLogEvent.Recovering recovering && _cluster.ProposedMembers.TryGetValue(recovering.Ring, out var members))
             _cluster.History.Recovering(Incarnation, recovering.OldRing, _cluster.Nodes.Nodes(members));
-        _cluster.Tell(this, totemEvent);
+        _cluster.Trace(this, totemEvent);
     }
 
     void ITotemEffects.Left()
@@ -194,15 +194,15 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
 
     void IQuorumEffects.Submit(ReadOnlySpan<byte> payload)
     {
-        if (Ring!.Submit(payload, DeliveryLevel.Agreed, ServiceId.Quorum).Status == SubmitStatus.Accepted) Owed++; // The node is running.
-        Submitted = KeyedHashCipherSuite.Fold(Submitted, payload);
+        if (Ring!.Submit(payload, DeliveryLevel.Agreed, ServiceId.Quorum).Status == SubmitStatus.Accepted) OutstandingMessages++; // The node is running.
+        SubmittedHash = KeyedHashCipherSuite.ComputeHash(SubmittedHash, payload);
         _hasSubmitted = true;
     }
 
     void IQuorumEffects.Changed(QuorumState state)
     {
         _cluster.History.QuorumChanged(Incarnation, _cluster.Now.Nanoseconds, state);
-        _cluster.Tell(this, state);
+        _cluster.Trace(this, state);
     }
 
     void IQuorumEffects.Persist(QuorumRecord record) => Record = record;
@@ -211,23 +211,23 @@ internal sealed class IdealNode : ITotemEffects, IQuorumEffects
     {
     }
 
-    /// <summary>The hash of all state that determines this node's future behavior, as of the last <see cref="Refresh"/>.</summary>
+    /// <summary>The hash of all state that determines this node's future behavior, as of the last <see cref="RefreshStateHash"/>.</summary>
     public ulong StateHash { get; private set; }
 
     /// <summary>Recomputes <see cref="StateHash"/> if the node has handled an input or time has advanced since the last computation.</summary>
-    public void Refresh(StateHasher hasher)
+    public void RefreshStateHash(StateHasher hasher)
     {
-        if (!_isTouched && _hashedAt == _cluster.Now) return;
-        (_isTouched, _hashedAt) = (false, _cluster.Now);
+        if (!_isHashStale && _hashedAt == _cluster.Now) return;
+        (_isHashStale, _hashedAt) = (false, _cluster.Now);
         hasher.Begin(_cluster.Now);
         hasher.AddObject(Ring);
         hasher.AddObject(Quorum);
-        hasher.Add((long)Seen);
-        hasher.Add((long)Submitted);
-        hasher.Add((long)Reserved);
-        hasher.Add((long)Reached.Bits);
+        hasher.Add((long)HistoryHash);
+        hasher.Add((long)SubmittedHash);
+        hasher.Add((long)ReservedRingSequence);
+        hasher.Add((long)ReachableNodes.Bits);
         hasher.AddObject(Record);
-        hasher.Add((long)_boots);
+        hasher.Add((long)_startCount);
         StateHash = hasher.End();
     }
 }

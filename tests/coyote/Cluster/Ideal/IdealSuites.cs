@@ -9,59 +9,59 @@ using Membership.Virtual;
 namespace Membership.Exploration.Cluster.Ideal;
 
 /// <summary>Small models of the ring and quorum protocols, each searched exhaustively within its stated bounds.</summary>
-public sealed class IdealSuites : ISuites
+public sealed class IdealSuites : ISuiteProvider
 {
-    private const string Always = "I7 to I14 and I16 to I30 hold for every order of messages, reachability notifications and timers";
+    private const string Safety = "I7 to I14 and I16 to I30 hold for every order of messages, reachability notifications and timers";
 
     /// <inheritdoc/>
     public IEnumerable<Suite> All =>
     [
-        Of("ideal-formation-2", 2, isFormed: false, new Faults { EarlyTimers = 2 }),
-        Of("ideal-crash-2", 2, isFormed: true, new Faults { Crashes = 1, Messages = 1, EarlyTimers = 1 }),
-        Of("ideal-cut-2", 2, isFormed: true, new Faults { Cuts = 1, Messages = 1 }),
-        Of("ideal-loss-join-2", 2, isFormed: false, new Faults { Lost = DatagramKind.Join, Losses = 2 }),
-        Of("ideal-loss-commit-token-2", 2, isFormed: false, new Faults { Lost = DatagramKind.CommitToken, Losses = 2 }),
-        Of("ideal-loss-token-2", 2, isFormed: true, new Faults { Lost = DatagramKind.Token, Losses = 2, Messages = 1 }),
-        Of("ideal-loss-data-2", 2, isFormed: true, new Faults { Lost = DatagramKind.Data, Losses = 2, Messages = 1 }),
-        Of("ideal-formation-3", 3, isFormed: false, new Faults { EarlyTimers = 1 }),
-        Of("ideal-crash-3", 3, isFormed: true, new Faults { Crashes = 1, Messages = 1, EarlyTimers = 1 }),
-        Of("ideal-cut-3", 3, isFormed: true, new Faults { Cuts = 1, Messages = 1 }),
-        Of("ideal-loss-join-3", 3, isFormed: false, new Faults { Lost = DatagramKind.Join, Losses = 2 }),
-        Of("ideal-loss-commit-token-3", 3, isFormed: false, new Faults { Lost = DatagramKind.CommitToken, Losses = 2 }),
-        Of("ideal-loss-token-3", 3, isFormed: true, new Faults { Lost = DatagramKind.Token, Losses = 2, Messages = 1 }),
-        Of("ideal-loss-data-3", 3, isFormed: true, new Faults { Lost = DatagramKind.Data, Losses = 2, Messages = 1 }),
+        CreateSuite("ideal-formation-2", 2, isFormed: false, new FaultBudget { EarlyTimers = 2 }),
+        CreateSuite("ideal-crash-2", 2, isFormed: true, new FaultBudget { Crashes = 1, Messages = 1, EarlyTimers = 1 }),
+        CreateSuite("ideal-cut-2", 2, isFormed: true, new FaultBudget { Partitions = 1, Messages = 1 }),
+        CreateSuite("ideal-loss-join-2", 2, isFormed: false, new FaultBudget { LostKind = DatagramKind.Join, Losses = 2 }),
+        CreateSuite("ideal-loss-commit-token-2", 2, isFormed: false, new FaultBudget { LostKind = DatagramKind.CommitToken, Losses = 2 }),
+        CreateSuite("ideal-loss-token-2", 2, isFormed: true, new FaultBudget { LostKind = DatagramKind.Token, Losses = 2, Messages = 1 }),
+        CreateSuite("ideal-loss-data-2", 2, isFormed: true, new FaultBudget { LostKind = DatagramKind.Data, Losses = 2, Messages = 1 }),
+        CreateSuite("ideal-formation-3", 3, isFormed: false, new FaultBudget { EarlyTimers = 1 }),
+        CreateSuite("ideal-crash-3", 3, isFormed: true, new FaultBudget { Crashes = 1, Messages = 1, EarlyTimers = 1 }),
+        CreateSuite("ideal-cut-3", 3, isFormed: true, new FaultBudget { Partitions = 1, Messages = 1 }),
+        CreateSuite("ideal-loss-join-3", 3, isFormed: false, new FaultBudget { LostKind = DatagramKind.Join, Losses = 2 }),
+        CreateSuite("ideal-loss-commit-token-3", 3, isFormed: false, new FaultBudget { LostKind = DatagramKind.CommitToken, Losses = 2 }),
+        CreateSuite("ideal-loss-token-3", 3, isFormed: true, new FaultBudget { LostKind = DatagramKind.Token, Losses = 2, Messages = 1 }),
+        CreateSuite("ideal-loss-data-3", 3, isFormed: true, new FaultBudget { LostKind = DatagramKind.Data, Losses = 2, Messages = 1 }),
     ];
 
     /// <summary>The delay bound for three-node models: how far a schedule may deviate from the default order, counting one for each alternative that a choice skips. Two-node models have no bound.</summary>
-    private static readonly int DelaysOfThree = Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_DEPTH") == "deep" ? 4 : 3;
+    private static readonly int ThreeNodeDelayBound = Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_DEPTH") == "deep" ? 4 : 3;
 
     private const long IterationsMax = 200_000;
 
-    private static Suite Of(string name, int nodes, bool isFormed, Faults faults)
+    private static Suite CreateSuite(string name, int nodes, bool isFormed, FaultBudget faults)
     {
-        var beginnings = new ConditionalWeakTable<Thread, Beginning>();
+        var initialStates = new ConditionalWeakTable<Thread, ModelSnapshot>();
         return new Suite
         {
             Name = name,
-            Promise = $"{Always}, with {faults.Text}. Eventually: all running nodes are in one view.",
-            Strategies = nodes == 2 ? "dfs" : $"dfs{DelaysOfThree}",
+            CheckedProperty = $"{Safety}, with {faults.Description}. Eventually: all running nodes are in one view.",
+            Strategies = nodes == 2 ? "dfs" : $"dfs{ThreeNodeDelayBound}",
             ExhaustedWithin = IterationsMax,
             Explore = exploration =>
             {
-                var (snapshot, hasher) = beginnings.GetValue(Thread.CurrentThread, _ => Begin(nodes, isFormed));
+                var (snapshot, hasher) = initialStates.GetValue(Thread.CurrentThread, _ => CreateSnapshot(nodes, isFormed));
                 snapshot.Copy().Explore(exploration, faults, hasher);
             },
         };
     }
 
-    private sealed record Beginning(Snapshot<IdealCluster> Snapshot, StateHasher Hasher);
+    private sealed record ModelSnapshot(Snapshot<IdealCluster> Snapshot, StateHasher Hasher);
 
-    private static Beginning Begin(int nodes, bool isFormed)
+    private static ModelSnapshot CreateSnapshot(int nodes, bool isFormed)
     {
         var cluster = new IdealCluster(nodes);
-        if (isFormed) cluster.Form();
+        if (isFormed) cluster.FormRing();
         else cluster.StartAll();
-        return new Beginning(new Snapshot<IdealCluster>(cluster, Sharing), new StateHasher(Hashing));
+        return new ModelSnapshot(new Snapshot<IdealCluster>(cluster, Sharing), new StateHasher(Hashing));
     }
 
     private static SharingRules Sharing { get; } = new()
@@ -80,7 +80,7 @@ public sealed class IdealSuites : ISuites
             "NodeText._withIds", "List._version", "Queue._version", "SortedSet.version", "SortedDictionary._keys", "SortedDictionary._values", "QuorumNode.<MalformedCount>k__BackingField",
             "TotemNode._passedAt", "QuorumNode._confirmedRing", "QuorumNode._confirmedSince", "QuorumNode._allMembersContinued", "QuorumNode._carriedExclusiveFrom", // These affect only the lease times.
         ],
-        Special = new()
+        CustomHashers = new()
         {
             [typeof(MessageWindow)] = static (value, hasher) =>
             {

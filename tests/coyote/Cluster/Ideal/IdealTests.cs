@@ -16,7 +16,7 @@ public class IdealTests
     [InlineData("ideal-loss-commit-token-2", 50)]
     [InlineData("ideal-loss-token-2", 48)]
     [InlineData("ideal-loss-data-2", 18)]
-    public void All_orders_of_two_nodes_are_tried_and_none_breaks_anything(string name, long iterations)
+    public void Exhaustive_search_of_a_two_node_model_completes_without_violations(string name, long iterations)
     {
         var suite = new IdealSuites().All.Single(suite => suite.Name == name);
 
@@ -27,21 +27,21 @@ public class IdealTests
     }
 
     [Fact]
-    public void A_fingerprint_sees_each_field_and_counts_time_from_now()
+    public void State_hash_covers_every_field_not_ignored_and_uses_relative_times()
     {
-        var hasher = new StateHasher(new HashingRules { Ignored = [typeof(Version)], IgnoredFields = ["Sample._scratch"], Special = [] });
+        var hasher = new StateHasher(new HashingRules { Ignored = [typeof(Version)], IgnoredFields = ["Sample._scratch"], CustomHashers = [] });
         var plain = new Sample();
 
-        Assert.Equal(Of(plain, 0), Of(new Sample(), 0));
-        Assert.NotEqual(Of(plain, 0), Of(new Sample { Number = 2 }, 0));
-        Assert.NotEqual(Of(plain, 0), Of(new Sample { Numbers = [1, 3] }, 0));
-        Assert.NotEqual(Of(plain, 0), Of(new Sample { Inner = new Sample() }, 0));
-        Assert.NotEqual(Of(plain, 0), Of(plain, 1));
-        Assert.Equal(Of(new Sample { Due = new Instant(105) }, 5), Of(plain, 0));
-        Assert.Equal(Of(plain, 0), Of(new Sample { Ignored = new Version(9, 9) }.Scratched(), 0));
-        Assert.Equal(1, plain.Scratched().Scratch);
+        Assert.Equal(HashOf(plain, 0), HashOf(new Sample(), 0));
+        Assert.NotEqual(HashOf(plain, 0), HashOf(new Sample { Number = 2 }, 0));
+        Assert.NotEqual(HashOf(plain, 0), HashOf(new Sample { Numbers = [1, 3] }, 0));
+        Assert.NotEqual(HashOf(plain, 0), HashOf(new Sample { Inner = new Sample() }, 0));
+        Assert.NotEqual(HashOf(plain, 0), HashOf(plain, 1));
+        Assert.Equal(HashOf(new Sample { Due = new Instant(105) }, 5), HashOf(plain, 0));
+        Assert.Equal(HashOf(plain, 0), HashOf(new Sample { Ignored = new Version(9, 9) }.ModifyScratchField(), 0));
+        Assert.Equal(1, plain.ModifyScratchField().Scratch);
 
-        ulong Of(Sample sample, long now)
+        ulong HashOf(Sample sample, long now)
         {
             hasher.Begin(new Instant(now));
             hasher.AddObject(sample);
@@ -50,7 +50,7 @@ public class IdealTests
     }
 
     [Fact]
-    public void A_copy_shares_nothing_that_changes_and_keeps_the_shape_of_the_graph()
+    public void Snapshot_copy_shares_no_mutable_state_and_preserves_aliasing()
     {
         var inner = new Sample { Number = 5 };
         var original = new Sample { Inner = inner, Others = { ["a"] = inner, ["b"] = new Sample() }, Pairs = [(inner, 1), (new Sample(), 2)] };
@@ -71,14 +71,14 @@ public class IdealTests
     }
 
     [Fact]
-    public void What_cannot_be_copied_is_refused_with_its_place()
+    public void Snapshot_rejects_a_capturing_delegate_and_names_the_type_that_holds_it()
     {
         var sample = new Sample { Number = 3 };
         var holder = new Holder { Call = () => sample.Number };
 
-        var refused = Assert.Throws<NotSupportedException>(() => new Snapshot<Holder>(holder, new SharingRules { IsShared = _ => false }));
+        var exception = Assert.Throws<NotSupportedException>(() => new Snapshot<Holder>(holder, new SharingRules { IsShared = _ => false }));
 
-        Assert.Contains("Holder", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("Holder", exception.Message, StringComparison.Ordinal);
     }
 
     private sealed class Holder
@@ -106,7 +106,7 @@ public class IdealTests
 
         public (Sample, int)[] Pairs { get; init; } = [];
 
-        public Sample Scratched()
+        public Sample ModifyScratchField()
         {
             _scratch++;
             return this;

@@ -17,7 +17,7 @@ internal sealed class CoyoteCampaign
     private readonly StrategySlot[] _slots;
     private readonly List<Failure> _failures = [];
     private long _cutOff;
-    private int _settled;
+    private int _crossCheckedFailures;
 
     /// <param name="isTimeOver">Once this returns true, iterations return immediately. Stopping Coyote's engine from outside would lose the trace that it is about to write.</param>
     public CoyoteCampaign(Action<IExploration> test, ExploreOptions options, Func<bool> isTimeOver)
@@ -26,56 +26,56 @@ internal sealed class CoyoteCampaign
         _test = test;
         _options = options;
         _exploration = new Exploration(options.StepsMax, options.LivenessSteps, _states);
-        var expected = options.ExpectedChoices > 0 ? options.ExpectedChoices : ScheduleExplorer.ProbeChoices(test, options);
-        _slots = [.. options.Strategies.Select(choice => StrategySlot.Create(choice, expected, new Corpus(), maySearch: false))];
+        var expected = options.ExpectedChoices > 0 ? options.ExpectedChoices : ScheduleExplorer.EstimateChoiceCount(test, options);
+        _slots = [.. options.Strategies.Select(choice => StrategySlot.Create(choice, expected, new Corpus(), allowsDepthFirstSearch: false))];
     }
 
     public long Iterations { get; private set; }
 
     public bool HasFailed => _failures.Count > 0;
 
-    public string? FirstIdentity => _failures is [var first, ..] ? first.Identity : null;
+    public string? FirstFailureIdentity => _failures is [var first, ..] ? first.Identity : null;
 
     /// <summary>Runs one iteration as Coyote's test method, and reports a failure to Coyote as a failed assertion.</summary>
-    public void Iteration(ICoyoteRuntime runtime)
+    public void RunIteration(ICoyoteRuntime runtime)
     {
         if (_isTimeOver()) return;
         var generator = Generator.Create();
-        CoyoteSeam? seam = null;
-        Specification.RegisterMonitor<CoyoteSeam.Debts>();
+        CoyoteExploration? seam = null;
+        Specification.RegisterMonitor<CoyoteExploration.LivenessMonitor>();
         Specification.RegisterStateHashingFunction(() => seam?.StateHash ?? 0);
 
         var slot = _slots[generator.NextInteger(_slots.Length)];
         Iterations++;
-        var outcome = _exploration.Run(ours => _test(seam = new CoyoteSeam(ours)), new CoyoteStrategy(generator, slot.Strategy), seed: 0);
-        slot.Count(outcome, _schedules.Add(outcome.Path));
+        var outcome = _exploration.Run(exploration => _test(seam = new CoyoteExploration(exploration)), new CoyoteStrategy(generator, slot.Strategy), seed: 0);
+        slot.RecordIteration(outcome, _schedules.Add(outcome.ScheduleHash));
         if (outcome.IsCutOff) _cutOff++;
         if (!outcome.HasFailed)
         {
-            seam?.Forgive();
+            seam?.ResetMonitors();
             return;
         }
-        Keep(outcome.ToFailure() with { Strategy = slot.Choice.ToString(), Seed = _options.Seed + (ulong)(Iterations - 1), Iteration = Iterations - 1 }, slot);
+        RecordFailure(outcome.ToFailure() with { Strategy = slot.Choice.ToString(), Seed = _options.Seed + (ulong)(Iterations - 1), Iteration = Iterations - 1 }, slot);
         Specification.Assert(false, "{0}", outcome.Message);
     }
 
     /// <summary>Cross-checks the results after each engine run. Every bug that Coyote reports must match a recorded failure, and Coyote's own trace must reproduce it.</summary>
-    public void Settle(IEnumerable<string> coyoteBugs, Func<string?> replay)
+    public void CrossCheckFailures(IEnumerable<string> coyoteBugs, Func<string?> replay)
     {
         foreach (var bug in coyoteBugs)
         {
             if (_failures.Exists(failure => bug.Contains(failure.Message, StringComparison.Ordinal))) continue;
-            Add(new Failure { Kind = FailureKind.Exception, Message = bug, Identity = Failure.WithoutDigits(bug), Trace = new Trace([]), Strategy = "coyote" });
+            TryAddFailure(new Failure { Kind = FailureKind.Exception, Message = bug, Identity = Failure.WithoutDigits(bug), Trace = new Trace([]), Strategy = "coyote" });
         }
-        if (_settled == _failures.Count || !_options.StopAtFailure) return;
-        _settled = _failures.Count;
+        if (_crossCheckedFailures == _failures.Count || !_options.StopAtFailure) return;
+        _crossCheckedFailures = _failures.Count;
         var first = _failures[0];
-        if (replay() is { } again && again == first.Identity) return;
+        if (replay() is { } replayedIdentity && replayedIdentity == first.Identity) return;
         _failures[0] = first with { Details = $"Coyote's own trace does not reproduce this failure.\n{first.Details}" };
     }
 
     /// <summary>Builds the result. The project's own explorer verifies and shrinks each failure, replaying its trace without Coyote.</summary>
-    public ExploreResult Report(string name, TimeSpan elapsed, Func<Failure, Failure> examine) => new()
+    public ExploreResult BuildResult(string name, TimeSpan elapsed, Func<Failure, Failure> verifyAndShrink) => new()
     {
         Explorer = name,
         Iterations = _slots.Sum(slot => slot.Iterations),
@@ -86,17 +86,17 @@ internal sealed class CoyoteCampaign
         IsLowerBound = _states.IsFull || _schedules.IsFull,
         Elapsed = elapsed,
         Seed = _options.Seed,
-        Shares = [.. _slots.GroupBy(slot => slot.Choice).Select(StrategySlot.Share)],
-        Failures = [.. _failures.Select(failure => failure.Strategy == "coyote" ? failure : examine(failure))],
+        Shares = [.. _slots.GroupBy(slot => slot.Choice).Select(StrategySlot.SumStatistics)],
+        Failures = [.. _failures.Select(failure => failure.Strategy == "coyote" ? failure : verifyAndShrink(failure))],
     };
 
-    private void Keep(Failure failure, StrategySlot slot)
+    private void RecordFailure(Failure failure, StrategySlot slot)
     {
-        if (!Add(failure)) return;
-        slot.Found.Add(failure.Identity);
+        if (!TryAddFailure(failure)) return;
+        slot.FoundFailures.Add(failure.Identity);
     }
 
-    private bool Add(Failure failure)
+    private bool TryAddFailure(Failure failure)
     {
         if (_failures.Exists(known => known.Identity == failure.Identity)) return false;
         _failures.Add(failure);

@@ -13,15 +13,15 @@ namespace Membership.Explorer.Coyote;
 public sealed class CoyoteExplorer : IExplorer
 {
     /// <summary>The maximum number of iterations that one Coyote engine runs.</summary>
-    private const uint SliceMax = 500;
+    private const uint BatchIterationsMax = 500;
 
     /// <summary>The factor by which Coyote's step bounds exceed the explorer's. Coyote's bounds catch what the explorer's step bound cannot: a test that makes data choices forever.</summary>
-    private const long Slack = 16;
+    private const long StepBoundFactor = 16;
 
     /// <summary>Coyote's deadlock timeout in wall-clock milliseconds, after which it abandons an iteration that takes no step. The timeout is effectively disabled, because a busy host can exceed any value. Hangs are detected by counting steps.</summary>
-    private const uint StandstillMax = int.MaxValue;
+    private const uint DeadlockTimeoutMs = int.MaxValue;
 
-    private readonly ScheduleExplorer _own = new();
+    private readonly ScheduleExplorer _scheduleExplorer = new();
 
     /// <inheritdoc/>
     public string Name => "coyote";
@@ -35,43 +35,43 @@ public sealed class CoyoteExplorer : IExplorer
         while (campaign.Iterations < options.Iterations && !IsTimeOver() && !(options.StopAtFailure && campaign.HasFailed))
         {
             var before = campaign.Iterations;
-            var slice = (uint)Math.Min(SliceMax, options.Iterations - campaign.Iterations);
-            using var engine = TestingEngine.Create(Configure(options, (uint)(options.Seed + (ulong)campaign.Iterations)).WithTestingIterations(slice), campaign.Iteration);
-            engine.SetLogger(Silent());
+            var batchSize = (uint)Math.Min(BatchIterationsMax, options.Iterations - campaign.Iterations);
+            using var engine = TestingEngine.Create(Configure(options, (uint)(options.Seed + (ulong)campaign.Iterations)).WithTestingIterations(batchSize), campaign.RunIteration);
+            engine.SetLogger(CreateSilentLogger());
             engine.Run();
-            campaign.Settle(engine.TestReport.BugReports, () => Replay(test, options, engine.ReproducibleTrace));
+            campaign.CrossCheckFailures(engine.TestReport.BugReports, () => Replay(test, options, engine.ReproducibleTrace));
             if (campaign.Iterations == before) break;
         }
-        return campaign.Report(Name, Stopwatch.GetElapsedTime(started), failure => _own.Examine(test, options, failure));
+        return campaign.BuildResult(Name, Stopwatch.GetElapsedTime(started), failure => _scheduleExplorer.VerifyAndShrink(test, options, failure));
     }
 
     /// <summary>Replays a trace with the project's own explorer. All choices are known, so Coyote is not needed.</summary>
-    public ReplayResult Replay(Action<IExploration> test, Trace trace, ExploreOptions options, Action<string>? tell = null) => _own.Replay(test, trace, options, tell);
+    public ReplayResult Replay(Action<IExploration> test, Trace trace, ExploreOptions options, Action<string>? log = null) => _scheduleExplorer.Replay(test, trace, options, log);
 
     /// <summary>Replays a failure from Coyote's own trace format.</summary>
     /// <returns>The identity of the failure in the replay, or null if the replay passed.</returns>
     private static string? Replay(Action<IExploration> test, ExploreOptions options, string trace)
     {
-        var again = new CoyoteCampaign(test, options, () => false);
-        using var engine = TestingEngine.Create(Configure(options, 0).WithReproducibleTrace(trace), again.Iteration);
-        engine.SetLogger(Silent());
+        var replayCampaign = new CoyoteCampaign(test, options, () => false);
+        using var engine = TestingEngine.Create(Configure(options, 0).WithReproducibleTrace(trace), replayCampaign.RunIteration);
+        engine.SetLogger(CreateSilentLogger());
         engine.Run();
-        return again.FirstIdentity;
+        return replayCampaign.FirstFailureIdentity;
     }
 
     /// <summary>Creates a logger that discards Coyote's output, because the exploration's result already contains that information.</summary>
-    private static TextWriterLogger Silent() => new(TextWriter.Null, VerbosityLevel.Error);
+    private static TextWriterLogger CreateSilentLogger() => new(TextWriter.Null, VerbosityLevel.Error);
 
     private static Configuration Configure(ExploreOptions options, uint seed)
     {
-        var steps = (uint)Math.Min(uint.MaxValue / 2, Slack * (options.StepsMax + (long)options.LivenessSteps));
+        var steps = (uint)Math.Min(uint.MaxValue / 2, StepBoundFactor * (options.StepsMax + (long)options.LivenessSteps));
         return Configuration.Create()
             .WithRandomStrategy()
             .WithRandomGeneratorSeed(seed)
             .WithMaxSchedulingSteps(steps)
             .WithLivenessTemperatureThreshold(steps / 2)
             .WithTestIterationsRunToCompletion(!options.StopAtFailure)
-            .WithDeadlockTimeout(StandstillMax)
+            .WithDeadlockTimeout(DeadlockTimeoutMs)
             .WithPotentialDeadlocksReportedAsBugs(false)
             .WithPartiallyControlledConcurrencyAllowed()
             .WithTelemetryEnabled(false);

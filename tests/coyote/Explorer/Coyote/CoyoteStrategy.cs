@@ -12,26 +12,26 @@ internal sealed class CoyoteStrategy(Generator generator, Strategy inner) : Stra
         IsFair = inner.IsFair;
     }
 
-    public override int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> places)
+    public override int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> locations)
     {
         generator.NextInteger(1);
-        var index = inner.Pick(ids, places);
+        var index = inner.Pick(ids, locations);
         IsFair = inner.IsFair;
         return index;
     }
 
-    public override void Forced(int id, bool isActor)
+    public override void OnForcedStep(int id, bool isActor)
     {
         generator.NextInteger(1);
-        inner.Forced(id, isActor);
+        inner.OnForcedStep(id, isActor);
         IsFair = inner.IsFair;
     }
 
-    public override int Integer(int exclusiveMax) => generator.NextInteger(exclusiveMax);
+    public override int ChooseInteger(int exclusiveMax) => generator.NextInteger(exclusiveMax);
 
-    public override bool Boolean() => generator.NextBoolean();
+    public override bool ChooseBoolean() => generator.NextBoolean();
 
-    public override bool TurnFair() => inner.TurnFair() && base.TurnFair();
+    public override bool TrySwitchToFair() => inner.TrySwitchToFair() && base.TrySwitchToFair();
 
     /// <summary>Excludes thread interruption from test failures, because Coyote interrupts the thread to end an iteration.</summary>
     public override bool IsFailure(Exception thrown) => thrown.GetBaseException() is not ThreadInterruptedException;

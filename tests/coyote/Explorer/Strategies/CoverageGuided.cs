@@ -7,7 +7,7 @@ internal sealed class Corpus
     public const int RunsMax = 256;
 
     /// <summary>The number of prefixes that are sampled at random for each selection. The least used of them is selected.</summary>
-    private const int Drawn = 3;
+    private const int SampleSize = 3;
 
     private readonly List<Decision[]> _runs = [];
     private readonly int[] _uses = new int[RunsMax];
@@ -18,22 +18,22 @@ internal sealed class Corpus
     public void Add(ReadOnlySpan<Decision> run)
     {
         if (run.IsEmpty) return;
-        var at = _runs.Count < RunsMax ? _runs.Count : _random.Below(RunsMax);
+        var at = _runs.Count < RunsMax ? _runs.Count : _random.NextBelow(RunsMax);
         if (at == _runs.Count) _runs.Add(run.ToArray());
         else _runs[at] = run.ToArray();
         _uses[at] = 0;
     }
 
-    public ReadOnlySpan<Decision> One(ref SplitMix random)
+    public ReadOnlySpan<Decision> SelectPrefix(ref SplitMix random)
     {
-        var least = random.Below(_runs.Count);
-        for (var i = 1; i < Drawn; i++)
+        var leastUsed = random.NextBelow(_runs.Count);
+        for (var i = 1; i < SampleSize; i++)
         {
-            var other = random.Below(_runs.Count);
-            if (_uses[other] < _uses[least]) least = other;
+            var other = random.NextBelow(_runs.Count);
+            if (_uses[other] < _uses[leastUsed]) leastUsed = other;
         }
-        _uses[least]++;
-        return _runs[least];
+        _uses[leastUsed]++;
+        return _runs[leastUsed];
     }
 }
 
@@ -41,66 +41,66 @@ internal sealed class Corpus
 internal sealed class CoverageGuided(Corpus corpus) : Strategy
 {
     /// <summary>One in this many iterations is a plain random walk, to reach behaviour that no mutation of an earlier run would find.</summary>
-    private const int FreshOneIn = 8;
+    private const int RandomWalkOneIn = 8;
 
     /// <summary>One in this many prefixes is mutated before it is replayed.</summary>
-    private const int ChangedOneIn = 4;
+    private const int MutationOneIn = 4;
 
     private readonly TracePlayer _player = new();
-    private Decision[] _list = new Decision[256];
+    private Decision[] _prefix = new Decision[256];
     private int _length;
 
     public override void Begin(ulong seed)
     {
         var random = new SplitMix(SplitMix.Mix(seed));
         _length = 0;
-        if (corpus.Count > 0 && random.Below(FreshOneIn) > 0)
+        if (corpus.Count > 0 && random.NextBelow(RandomWalkOneIn) > 0)
         {
-            Copy(corpus.One(ref random), 0);
-            _length = random.Below(_length + 1);
-            if (_length > 0 && random.Below(ChangedOneIn) == 0) Change(ref random);
+            Copy(corpus.SelectPrefix(ref random), 0);
+            _length = random.NextBelow(_length + 1);
+            if (_length > 0 && random.NextBelow(MutationOneIn) == 0) MutatePrefix(ref random);
         }
-        _player.Load(_list.AsSpan(0, _length), isLoose: true, endsFair: true);
+        _player.Load(_prefix.AsSpan(0, _length), isLoose: true, endsFair: true);
         _player.Begin(seed);
         IsFair = _player.IsFair;
     }
 
-    public override int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> places)
+    public override int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> locations)
     {
-        var index = _player.Pick(ids, places);
+        var index = _player.Pick(ids, locations);
         IsFair = _player.IsFair;
         return index;
     }
 
-    public override void Forced(int id, bool isActor)
+    public override void OnForcedStep(int id, bool isActor)
     {
-        _player.Forced(id, isActor);
+        _player.OnForcedStep(id, isActor);
         IsFair = _player.IsFair;
     }
 
-    public override int Integer(int exclusiveMax) => _player.Integer(exclusiveMax);
+    public override int ChooseInteger(int exclusiveMax) => _player.ChooseInteger(exclusiveMax);
 
-    public override bool Boolean() => _player.Boolean();
+    public override bool ChooseBoolean() => _player.ChooseBoolean();
 
-    public override bool TurnFair() => _player.TurnFair() && base.TurnFair();
+    public override bool TrySwitchToFair() => _player.TrySwitchToFair() && base.TrySwitchToFair();
 
-    private void Change(ref SplitMix random)
+    private void MutatePrefix(ref SplitMix random)
     {
-        var at = random.Below(_length);
-        switch (random.Below(4))
+        var at = random.NextBelow(_length);
+        switch (random.NextBelow(4))
         {
             case 0:
                 _length = at;
                 break;
             case 1:
-                var other = corpus.One(ref random);
-                Copy(other[random.Below(other.Length)..], at);
+                var other = corpus.SelectPrefix(ref random);
+                Copy(other[random.NextBelow(other.Length)..], at);
                 break;
             case 2 when at > 0:
-                (_list[at], _list[at - 1]) = (_list[at - 1], _list[at]);
+                (_prefix[at], _prefix[at - 1]) = (_prefix[at - 1], _prefix[at]);
                 break;
             default:
-                if (_list[at].Offered > 0) _list[at] = _list[at].With(random.Below(_list[at].Offered));
+                if (_prefix[at].OptionCount > 0) _prefix[at] = _prefix[at].WithValue(random.NextBelow(_prefix[at].OptionCount));
                 break;
         }
     }
@@ -108,8 +108,8 @@ internal sealed class CoverageGuided(Corpus corpus) : Strategy
     private void Copy(ReadOnlySpan<Decision> run, int to)
     {
         run = run[..Math.Min(run.Length, Trace.DecisionsMax - to)];
-        if (_list.Length < to + run.Length) Array.Resize(ref _list, (to + run.Length) * 2);
-        run.CopyTo(_list.AsSpan(to));
+        if (_prefix.Length < to + run.Length) Array.Resize(ref _prefix, (to + run.Length) * 2);
+        run.CopyTo(_prefix.AsSpan(to));
         _length = to + run.Length;
     }
 }

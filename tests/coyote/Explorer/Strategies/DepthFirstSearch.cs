@@ -11,16 +11,16 @@ internal sealed class DepthFirstSearch : Strategy
     private const int Unbounded = int.MaxValue;
 
     private readonly int _delaysMax;
-    private readonly HashTable _explored = new(hasWords: true);
+    private readonly HashTable _explored = new(hasValues: true);
     private Frame[] _stack = new Frame[256];
     private int _length;
-    private int _at;
+    private int _depth;
     private int _delays;
-    private int _last;
-    private bool _hasLast;
-    private (int At, int StepsLeft, ulong State) _told;
-    private bool _exact;
-    private string? _contradiction;
+    private int _lastId;
+    private bool _lastWasActor;
+    private (int At, int StepsLeft, ulong State) _lastObservation;
+    private bool _tracksStepsLeft;
+    private string? _nondeterminismEvidence;
 
     /// <param name="delaysMax">The number of allowed delays, or 0 for no limit.</param>
     public DepthFirstSearch(int delaysMax) => _delaysMax = delaysMax == 0 ? Unbounded : delaysMax;
@@ -37,42 +37,42 @@ internal sealed class DepthFirstSearch : Strategy
     /// <summary>The number of iterations that ended early because they reached an explored state.</summary>
     public long Pruned { get; private set; }
 
-    public override string? Contradiction => _contradiction;
+    public override string? NondeterminismEvidence => _nondeterminismEvidence;
 
     public override void Begin(ulong seed)
     {
-        _at = 0;
+        _depth = 0;
         _delays = 0;
-        _hasLast = false;
-        _told = (-1, 0, 0);
-        _contradiction = null;
+        _lastWasActor = false;
+        _lastObservation = (-1, 0, 0);
+        _nondeterminismEvidence = null;
     }
 
-    public override int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> places)
+    public override int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> locations)
     {
         var first = 0;
-        if (_hasLast && places.IsEmpty) first = Math.Max(0, ids.IndexOf(_last));
+        if (_lastWasActor && locations.IsEmpty) first = Math.Max(0, ids.IndexOf(_lastId));
         var turn = Choose(ids.Length, isSchedule: true);
         _delays += turn;
         var index = (first + turn) % ids.Length;
-        Remember(ids[index], places.IsEmpty);
+        RememberLastChosen(ids[index], locations.IsEmpty);
         return index;
     }
 
-    public override void Forced(int id, bool isActor) => Remember(id, isActor);
+    public override void OnForcedStep(int id, bool isActor) => RememberLastChosen(id, isActor);
 
-    public override int Integer(int exclusiveMax) => Choose(exclusiveMax, isSchedule: false);
+    public override int ChooseInteger(int exclusiveMax) => Choose(exclusiveMax, isSchedule: false);
 
-    public override bool TurnFair() => false;
+    public override bool TrySwitchToFair() => false;
 
-    public override bool GoesOnFrom(ulong state, int stepsLeft)
+    public override bool ShouldContinueFrom(ulong state, int stepsLeft)
     {
-        if (_at < _length) return true;
-        if (_delaysMax != Unbounded && _hasLast) state = SplitMix.Mix(state) ^ SplitMix.Mix((uint)_last);
-        if (_told == (_at, stepsLeft, state)) return true;
-        _told = (_at, stepsLeft, state);
-        var (steps, delays) = (_exact ? (uint)stepsLeft : 0, _delaysMax == Unbounded ? 0 : (uint)(_delaysMax - _delays));
-        ref var best = ref _explored.Word(state, out var isNew);
+        if (_depth < _length) return true;
+        if (_delaysMax != Unbounded && _lastWasActor) state = SplitMix.Mix(state) ^ SplitMix.Mix((uint)_lastId);
+        if (_lastObservation == (_depth, stepsLeft, state)) return true;
+        _lastObservation = (_depth, stepsLeft, state);
+        var (steps, delays) = (_tracksStepsLeft ? (uint)stepsLeft : 0, _delaysMax == Unbounded ? 0 : (uint)(_delaysMax - _delays));
+        ref var best = ref _explored.GetOrAddValue(state, out var isNew);
         var (bestSteps, bestDelays) = ((uint)(best >> 32), (uint)best);
         if (!isNew && bestSteps >= steps && bestDelays >= delays)
         {
@@ -85,27 +85,27 @@ internal sealed class DepthFirstSearch : Strategy
 
     public override void End(IterationOutcome outcome)
     {
-        if (_at < _length)
+        if (_depth < _length)
         {
-            _contradiction ??= $"after the same {_at} choices, the test requested another choice in an earlier run but ended in this run";
+            _nondeterminismEvidence ??= $"after the same {_depth} choices, the test requested another choice in an earlier run but ended in this run";
             IsExhausted = true;
             return;
         }
         if (outcome.IsCutOff)
         {
             CutOff++;
-            if (!_exact && _explored.Count > 0)
+            if (!_tracksStepsLeft && _explored.Count > 0)
             {
-                StartOver();
+                RestartWithStepTracking();
                 return;
             }
         }
         Backtrack();
     }
 
-    private void StartOver()
+    private void RestartWithStepTracking()
     {
-        _exact = true;
+        _tracksStepsLeft = true;
         _explored.Clear();
         _length = 0;
         CutOff = 0;
@@ -114,13 +114,13 @@ internal sealed class DepthFirstSearch : Strategy
 
     private void Backtrack()
     {
-        for (_length = _at; _length > 0; _length--)
+        for (_length = _depth; _length > 0; _length--)
         {
             ref var frame = ref _stack[_length - 1];
-            if (frame.Chosen + 1 >= frame.Offered) continue;
+            if (frame.Chosen + 1 >= frame.OptionCount) continue;
             if (frame.IsSchedule && frame.DelaysBefore + frame.Chosen + 1 > _delaysMax)
             {
-                LeftOut += frame.Offered - frame.Chosen - 1;
+                LeftOut += frame.OptionCount - frame.Chosen - 1;
                 continue;
             }
             frame.Chosen++;
@@ -129,28 +129,28 @@ internal sealed class DepthFirstSearch : Strategy
         IsExhausted = true;
     }
 
-    private int Choose(int offered, bool isSchedule)
+    private int Choose(int optionCount, bool isSchedule)
     {
-        if (_at == _stack.Length) Array.Resize(ref _stack, _at * 2);
-        ref var frame = ref _stack[_at++];
-        if (_at > _length)
+        if (_depth == _stack.Length) Array.Resize(ref _stack, _depth * 2);
+        ref var frame = ref _stack[_depth++];
+        if (_depth > _length)
         {
-            frame = new Frame(0, offered, _delays, isSchedule);
-            _length = _at;
+            frame = new Frame(0, optionCount, _delays, isSchedule);
+            _length = _depth;
         }
-        else if (frame.Offered != offered || frame.IsSchedule != isSchedule)
+        else if (frame.OptionCount != optionCount || frame.IsSchedule != isSchedule)
         {
-            _contradiction ??= $"after the same {_at - 1} choices, the test offered {frame.Offered} options in an earlier run and {offered} in this run";
+            _nondeterminismEvidence ??= $"after the same {_depth - 1} choices, the test offered {frame.OptionCount} options in an earlier run and {optionCount} in this run";
             return 0;
         }
         return frame.Chosen;
     }
 
-    private void Remember(int id, bool isActor)
+    private void RememberLastChosen(int id, bool isActor)
     {
-        _last = id;
-        _hasLast = isActor;
+        _lastId = id;
+        _lastWasActor = isActor;
     }
 
-    private record struct Frame(int Chosen, int Offered, int DelaysBefore, bool IsSchedule);
+    private record struct Frame(int Chosen, int OptionCount, int DelaysBefore, bool IsSchedule);
 }

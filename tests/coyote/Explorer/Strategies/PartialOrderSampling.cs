@@ -13,29 +13,29 @@ internal sealed class PartialOrderSampling : Strategy
         IsFair = false;
     }
 
-    public override int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> places)
+    public override int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> locations)
     {
-        if (IsFair) return _random.Below(ids.Length);
+        if (IsFair) return _random.NextBelow(ids.Length);
         var first = 0;
         var lowest = ulong.MaxValue;
         for (var i = 0; i < ids.Length; i++)
         {
-            ref var rank = ref _ranks.Word(ids[i], out var isNew);
+            ref var rank = ref _ranks.GetOrAddValue(ids[i], out var isNew);
             if (isNew) rank = _random.Next();
             if (rank >= lowest) continue;
             lowest = rank;
             first = i;
         }
-        _ranks.Word(ids[first], out _) = _random.Next();
-        if (places.IsEmpty) return first;
+        _ranks.GetOrAddValue(ids[first], out _) = _random.Next();
+        if (locations.IsEmpty) return first;
         for (var i = 0; i < ids.Length; i++)
         {
-            if (i != first && places[i] == places[first]) _ranks.Word(ids[i], out _) = _random.Next();
+            if (i != first && locations[i] == locations[first]) _ranks.GetOrAddValue(ids[i], out _) = _random.Next();
         }
         return first;
     }
 
-    public override void Forced(int id, bool isActor) => _ranks.Word(id, out _) = _random.Next();
+    public override void OnForcedStep(int id, bool isActor) => _ranks.GetOrAddValue(id, out _) = _random.Next();
 
-    public override int Integer(int exclusiveMax) => _random.Below(exclusiveMax);
+    public override int ChooseInteger(int exclusiveMax) => _random.NextBelow(exclusiveMax);
 }

@@ -11,7 +11,7 @@ internal sealed class RandomWalk : Strategy
         IsFair = true;
     }
 
-    public override int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> places) => _random.Below(ids.Length);
+    public override int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> locations) => _random.NextBelow(ids.Length);
 
-    public override int Integer(int exclusiveMax) => _random.Below(exclusiveMax);
+    public override int ChooseInteger(int exclusiveMax) => _random.NextBelow(exclusiveMax);
 }

@@ -4,21 +4,21 @@ namespace Membership.Explorer.Strategies;
 internal abstract class RankStrategy : Strategy
 {
     /// <summary>The start of the range of ranks that is reserved for demoted ids.</summary>
-    private const ulong Behind = 1UL << 63;
+    private const ulong DemotedRankBase = 1UL << 63;
 
-    private readonly int[] _changes;
+    private readonly int[] _changePoints;
     private readonly int _expectedChoices;
     private readonly IdTable _ranks = new();
     private SplitMix _random;
     private int _choices;
     private int _nextChange;
-    private ulong _behind;
+    private ulong _lastDemotedRank;
 
-    /// <param name="changes">The number of change points, each of which demotes one id.</param>
+    /// <param name="changePointCount">The number of change points, each of which demotes one id.</param>
     /// <param name="expectedChoices">The expected number of schedule choices. All change points lie below this number.</param>
-    protected RankStrategy(int changes, int expectedChoices)
+    protected RankStrategy(int changePointCount, int expectedChoices)
     {
-        _changes = new int[changes];
+        _changePoints = new int[changePointCount];
         _expectedChoices = Math.Max(1, expectedChoices);
     }
 
@@ -28,37 +28,37 @@ internal abstract class RankStrategy : Strategy
         _ranks.Clear();
         _choices = 0;
         _nextChange = 0;
-        _behind = Behind;
+        _lastDemotedRank = DemotedRankBase;
         IsFair = false;
-        for (var i = 0; i < _changes.Length; i++) _changes[i] = _random.Below(_expectedChoices);
-        Array.Sort(_changes);
+        for (var i = 0; i < _changePoints.Length; i++) _changePoints[i] = _random.NextBelow(_expectedChoices);
+        Array.Sort(_changePoints);
     }
 
-    public override int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> places)
+    public override int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> locations)
     {
-        if (IsFair) return _random.Below(ids.Length);
-        var first = First(ids);
-        for (; _nextChange < _changes.Length && _changes[_nextChange] == _choices; _nextChange++)
+        if (IsFair) return _random.NextBelow(ids.Length);
+        var first = FindLowestRank(ids);
+        for (; _nextChange < _changePoints.Length && _changePoints[_nextChange] == _choices; _nextChange++)
         {
-            _ranks.Word(ids[first], out _) = ++_behind;
-            first = First(ids);
+            _ranks.GetOrAddValue(ids[first], out _) = ++_lastDemotedRank;
+            first = FindLowestRank(ids);
         }
         _choices++;
         return first;
     }
 
-    public override int Integer(int exclusiveMax) => _random.Below(exclusiveMax);
+    public override int ChooseInteger(int exclusiveMax) => _random.NextBelow(exclusiveMax);
 
-    protected abstract ulong FirstRank(ref SplitMix random);
+    protected abstract ulong GetInitialRank(ref SplitMix random);
 
-    private int First(ReadOnlySpan<int> ids)
+    private int FindLowestRank(ReadOnlySpan<int> ids)
     {
         var first = 0;
         var lowest = ulong.MaxValue;
         for (var i = 0; i < ids.Length; i++)
         {
-            ref var rank = ref _ranks.Word(ids[i], out var isNew);
-            if (isNew) rank = FirstRank(ref _random) & ~Behind;
+            ref var rank = ref _ranks.GetOrAddValue(ids[i], out var isNew);
+            if (isNew) rank = GetInitialRank(ref _random) & ~DemotedRankBase;
             if (rank >= lowest) continue;
             lowest = rank;
             first = i;
@@ -70,11 +70,11 @@ internal abstract class RankStrategy : Strategy
 /// <summary>Probabilistic concurrency testing (PCT): random initial ranks, and depth - 1 change points.</summary>
 internal sealed class PctStrategy(int depth, int expectedChoices) : RankStrategy(Math.Max(0, depth - 1), expectedChoices)
 {
-    protected override ulong FirstRank(ref SplitMix random) => random.Next();
+    protected override ulong GetInitialRank(ref SplitMix random) => random.Next();
 }
 
 /// <summary>Delay bounding: all initial ranks are equal, so the first enabled id runs. Each delay is one change point.</summary>
 internal sealed class DelayStrategy(int delays, int expectedChoices) : RankStrategy(delays, expectedChoices)
 {
-    protected override ulong FirstRank(ref SplitMix random) => 0;
+    protected override ulong GetInitialRank(ref SplitMix random) => 0;
 }

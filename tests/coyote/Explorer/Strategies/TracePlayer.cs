@@ -10,31 +10,31 @@ internal sealed class TracePlayer : Strategy
     public const ulong SeedAfterEnd = 20100313;
 
     /// <summary>In loose replay, the maximum number of recorded choices with disabled ids that are skipped for one schedule choice.</summary>
-    private const int PassedOverMax = 8;
+    private const int SkippedChoicesMax = 8;
 
-    private Decision[] _list = new Decision[256];
+    private Decision[] _decisions = new Decision[256];
     private int _length;
-    private int _at;
+    private int _position;
     private int _steps;
-    private int _answers;
+    private int _choicesMade;
     private int _fairFrom;
     private bool _endsFair;
     private bool _turnedFair;
     private bool _isLoose;
-    private bool _isLeft;
+    private bool _hasDiverged;
     private SplitMix _random;
 
     /// <summary>Describes where the test diverged from the recorded choices, or null if it did not. Set only in exact replay.</summary>
-    public string? Left { get; private set; }
+    public string? Divergence { get; private set; }
 
     /// <summary>The number of choices that were made before the recorded list ran out.</summary>
-    public int AnswersFromList { get; private set; }
+    public int ChoicesFromList { get; private set; }
 
-    public void Load(ReadOnlySpan<Decision> list, bool isLoose, int? fairFrom = null, bool endsFair = false)
+    public void Load(ReadOnlySpan<Decision> decisions, bool isLoose, int? fairFrom = null, bool endsFair = false)
     {
-        if (_list.Length < list.Length) _list = new Decision[list.Length * 2];
-        list.CopyTo(_list);
-        _length = list.Length;
+        if (_decisions.Length < decisions.Length) _decisions = new Decision[decisions.Length * 2];
+        decisions.CopyTo(_decisions);
+        _length = decisions.Length;
         _isLoose = isLoose;
         _fairFrom = fairFrom ?? int.MaxValue;
         _endsFair = endsFair;
@@ -43,50 +43,50 @@ internal sealed class TracePlayer : Strategy
     public override void Begin(ulong seed)
     {
         _random = new SplitMix(seed);
-        _at = 0;
+        _position = 0;
         _steps = 0;
-        _answers = 0;
+        _choicesMade = 0;
         _turnedFair = false;
-        _isLeft = false;
-        Left = null;
-        AnswersFromList = 0;
+        _hasDiverged = false;
+        Divergence = null;
+        ChoicesFromList = 0;
         IsFair = false;
     }
 
-    public override int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> places)
+    public override int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> locations)
     {
         CountStep();
         var index = _isLoose ? PickLoosely(ids) : PickExactly(ids);
-        if (index < 0) index = IsWalking() ? _random.Below(ids.Length) : 0;
-        _answers++;
+        if (index < 0) index = TryUseRandomWalk() ? _random.NextBelow(ids.Length) : 0;
+        _choicesMade++;
         return index;
     }
 
-    public override void Forced(int id, bool isActor) => CountStep();
+    public override void OnForcedStep(int id, bool isActor) => CountStep();
 
-    public override int Integer(int exclusiveMax) => Data(ChoiceKind.Integer, exclusiveMax);
+    public override int ChooseInteger(int exclusiveMax) => ChooseData(ChoiceKind.Integer, exclusiveMax);
 
-    public override bool Boolean() => Data(ChoiceKind.Boolean, 2) == 1;
+    public override bool ChooseBoolean() => ChooseData(ChoiceKind.Boolean, 2) == 1;
 
-    public override bool TurnFair()
+    public override bool TrySwitchToFair()
     {
         _turnedFair = true;
-        return base.TurnFair();
+        return base.TrySwitchToFair();
     }
 
     public override void End(IterationOutcome outcome)
     {
-        if (_at >= _length) return;
-        AnswersFromList = _answers;
-        if (!_isLoose && !_isLeft) Left = $"the test ended after {_at} of {_length} choices";
+        if (_position >= _length) return;
+        ChoicesFromList = _choicesMade;
+        if (!_isLoose && !_hasDiverged) Divergence = $"the test ended after {_position} of {_length} choices";
     }
 
     private void CountStep()
     {
-        if (_steps++ >= _fairFrom || (_endsFair && _at >= _length)) IsFair = true;
+        if (_steps++ >= _fairFrom || (_endsFair && _position >= _length)) IsFair = true;
     }
 
-    private bool IsWalking()
+    private bool TryUseRandomWalk()
     {
         if (!_endsFair && !_turnedFair) return false;
         IsFair = true;
@@ -96,67 +96,67 @@ internal sealed class TracePlayer : Strategy
     private int PickExactly(ReadOnlySpan<int> ids)
     {
         if (IsUsedUp()) return -1;
-        var next = _list[_at];
-        if (next.Kind != ChoiceKind.Schedule) return Leave($"the test requested a schedule choice, but the trace has a choice of kind {next.Kind}");
-        if (next.Value >= ids.Length || (next.Offered != 0 && next.Offered != ids.Length)) return Leave(Offers(ids.Length, next));
-        if (next.Offered != 0 && next.Actor != ids[next.Value]) return Leave($"option {next.Value} was actor or event {next.Actor} in the recorded run, but is {ids[next.Value]} now");
-        _at++;
+        var next = _decisions[_position];
+        if (next.Kind != ChoiceKind.Schedule) return RecordDivergence($"the test requested a schedule choice, but the trace has a choice of kind {next.Kind}");
+        if (next.Value >= ids.Length || (next.OptionCount != 0 && next.OptionCount != ids.Length)) return RecordDivergence(DescribeOptionMismatch(ids.Length, next));
+        if (next.OptionCount != 0 && next.Actor != ids[next.Value]) return RecordDivergence($"option {next.Value} was actor or event {next.Actor} in the recorded run, but is {ids[next.Value]} now");
+        _position++;
         return next.Value;
     }
 
     private int PickLoosely(ReadOnlySpan<int> ids)
     {
-        for (var passedOver = 0; passedOver < PassedOverMax && !IsUsedUp();)
+        for (var skipped = 0; skipped < SkippedChoicesMax && !IsUsedUp();)
         {
-            var next = _list[_at++];
+            var next = _decisions[_position++];
             if (next.Kind != ChoiceKind.Schedule) continue;
-            var index = next.Offered == 0 ? next.Value : ids.IndexOf(next.Actor);
+            var index = next.OptionCount == 0 ? next.Value : ids.IndexOf(next.Actor);
             if (index >= 0 && index < ids.Length) return index;
-            passedOver++;
+            skipped++;
         }
         return -1;
     }
 
-    private int Data(ChoiceKind kind, int exclusiveMax)
+    private int ChooseData(ChoiceKind kind, int exclusiveMax)
     {
-        var value = _isLoose ? DataLoosely(kind, exclusiveMax) : DataExactly(kind, exclusiveMax);
-        if (value < 0) value = IsUsedUp() && IsWalking() ? _random.Below(exclusiveMax) : 0;
-        _answers++;
+        var value = _isLoose ? ChooseDataLoosely(kind, exclusiveMax) : ChooseDataExactly(kind, exclusiveMax);
+        if (value < 0) value = IsUsedUp() && TryUseRandomWalk() ? _random.NextBelow(exclusiveMax) : 0;
+        _choicesMade++;
         return value;
     }
 
-    private int DataExactly(ChoiceKind kind, int exclusiveMax)
+    private int ChooseDataExactly(ChoiceKind kind, int exclusiveMax)
     {
         if (IsUsedUp()) return -1;
-        var next = _list[_at];
-        if (next.Kind != kind) return Leave($"the test requested a choice of kind {kind}, but the trace has one of kind {next.Kind}");
-        if (next.Value >= exclusiveMax || (next.Offered != 0 && next.Offered != exclusiveMax)) return Leave(Offers(exclusiveMax, next));
-        _at++;
+        var next = _decisions[_position];
+        if (next.Kind != kind) return RecordDivergence($"the test requested a choice of kind {kind}, but the trace has one of kind {next.Kind}");
+        if (next.Value >= exclusiveMax || (next.OptionCount != 0 && next.OptionCount != exclusiveMax)) return RecordDivergence(DescribeOptionMismatch(exclusiveMax, next));
+        _position++;
         return next.Value;
     }
 
-    private int DataLoosely(ChoiceKind kind, int exclusiveMax)
+    private int ChooseDataLoosely(ChoiceKind kind, int exclusiveMax)
     {
-        if (IsUsedUp() || _list[_at].Kind == ChoiceKind.Schedule) return -1;
-        var next = _list[_at++];
+        if (IsUsedUp() || _decisions[_position].Kind == ChoiceKind.Schedule) return -1;
+        var next = _decisions[_position++];
         return next.Kind == kind && next.Value < exclusiveMax ? next.Value : 0;
     }
 
     private bool IsUsedUp()
     {
-        if (_at < _length) return false;
-        if (AnswersFromList == 0) AnswersFromList = _answers;
+        if (_position < _length) return false;
+        if (ChoicesFromList == 0) ChoicesFromList = _choicesMade;
         return true;
     }
 
-    private int Leave(string what)
+    private int RecordDivergence(string reason)
     {
-        Left = $"at choice {_at + 1} of {_length} {what}";
-        _isLeft = true;
-        _at = _length;
+        Divergence = $"at choice {_position + 1} of {_length} {reason}";
+        _hasDiverged = true;
+        _position = _length;
         return -1;
     }
 
-    private static string Offers(int now, Decision then) =>
-        then.Offered == 0 ? $"there are only {now} options, but the trace selects option {then.Value}" : $"there were {then.Offered} options in the recorded run, but there are {now} now";
+    private static string DescribeOptionMismatch(int optionCount, Decision recorded) =>
+        recorded.OptionCount == 0 ? $"there are only {optionCount} options, but the trace selects option {recorded.Value}" : $"there were {recorded.OptionCount} options in the recorded run, but there are {optionCount} now";
 }

@@ -21,7 +21,7 @@ internal sealed class HostedNode
 {
     private const int LogBytes = 256 * 1024;
 
-    private static readonly Lazy<ClusterConfiguration>[] Configurations = [.. Enumerable.Range(0, 4).Select(nodes => new Lazy<ClusterConfiguration>(() => Configure(nodes)))];
+    private static readonly Lazy<ClusterConfiguration>[] Configurations = [.. Enumerable.Range(0, 4).Select(nodes => new Lazy<ClusterConfiguration>(() => CreateConfiguration(nodes)))];
 
     private readonly CancellationTokenSource _leaving = new();
     private readonly World _world;
@@ -29,49 +29,49 @@ internal sealed class HostedNode
     private readonly ViewHistory _views = new();
     private readonly DeliveryLog _log = new(LogBytes);
     private readonly GroupLog _groupLog = new(LogBytes);
-    private readonly GroupEventRouter _hub;
+    private readonly GroupEventRouter _eventRouter;
     private readonly ReceiptTable _receipts;
 
     /// <param name="ring">The in-memory network that the node uses.</param>
     /// <param name="id">The node id, starting at 1.</param>
     /// <param name="nodes">The number of configured nodes.</param>
-    /// <param name="boot">The incarnation number, which counts the starts of this node's daemon.</param>
+    /// <param name="incarnation">The incarnation number, which counts the starts of this node's daemon.</param>
     /// <param name="submitCapacity">The number of messages that can be queued for the ring thread.</param>
     /// <param name="keys">The cluster keys, or null for a default key.</param>
-    public HostedNode(MemoryRing ring, ushort id, int nodes, ulong boot = 1, int submitCapacity = 4096, IReadOnlyList<ClusterKey>? keys = null)
+    public HostedNode(MemoryNetwork ring, ushort id, int nodes, ulong incarnation = 1, int submitCapacity = 4096, IReadOnlyList<ClusterKey>? keys = null)
     {
         _world = ring.World;
         var configuration = Configurations[nodes].Value;
         var self = configuration.Nodes[id - 1];
-        _hub = new GroupEventRouter(self.Id, _groupLog);
+        _eventRouter = new GroupEventRouter(self.Id, _groupLog);
         _receipts = new ReceiptTable(configuration.Ring.MessageBytesMax);
-        var bootId = new IncarnationId(((ulong)id << 32) | boot, id + (100 * boot));
-        Verdicts = new QuorumHistory(_views);
+        var incarnationId = new IncarnationId(((ulong)id << 32) | incarnation, id + (100 * incarnation));
+        QuorumStates = new QuorumHistory(_views);
         var observer = new RingObserver(
-            self.Id, bootId.Short, new RingRecords(_log, _views, Verdicts, new PendingChanges(), _hub, _receipts, new NodeStateTracker(self.Id)), static _ => { });
+            self.Id, incarnationId.Short, new RingRecords(_log, _views, QuorumStates, new PendingChanges(), _eventRouter, _receipts, new NodeStateTracker(self.Id)), static _ => { });
         keys ??= [new ClusterKey(1, true, new byte[32])];
-        var reserved = boot * 4096;
+        var reserved = incarnation * 4096;
         var start = new NodeStartOptions(
-            configuration.LinkOptions(self.Id, keys), configuration.TotemOptions(self.Id), configuration.QuorumOptions(self.Id), null, ClusterConfiguration.GroupOptions(self.Id), bootId,
+            configuration.LinkOptions(self.Id, keys), configuration.TotemOptions(self.Id), configuration.QuorumOptions(self.Id), null, ClusterConfiguration.GroupOptions(self.Id), incarnationId,
             reserved, reserved + 2048, id);
         var options = new RingHostOptions { Peers = [.. configuration.Nodes.Select(node => new RingPeer(node.Id, node.Links))], Self = self.Id, SubmitCapacity = submitCapacity };
-        Ports = ring.Open(id - 1);
-        Lanes = new MemoryLanes(Ports);
-        Host = RingHost.Open(options, start, new Virtual.KeyedHashCipherSuite(), observer, new MemoryDisk(_world), Ports);
-        Services = new GroupServices(self.Id, bootId.Short, Host, _hub, _groupLog, _receipts, configuration.Ring.MessageBytesMax, _world.Time, new SlowClientLog(Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance, _world.Time)) { FastPath = Lanes };
+        Transport = ring.Open(id - 1);
+        FastPathProvider = new MemoryFastPathProvider(Transport);
+        Host = RingHost.Open(options, start, new Virtual.KeyedHashCipherSuite(), observer, new MemoryDisk(_world), Transport);
+        Services = new GroupServices(self.Id, incarnationId.Short, Host, _eventRouter, _groupLog, _receipts, configuration.Ring.MessageBytesMax, _world.Time, new SlowClientLog(Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance, _world.Time)) { FastPath = FastPathProvider };
         Groups = new GroupApi(Services, _leaving.Token);
-        Ports.Thread = _thread = _world.StartThread($"ring of node {id}", Host.Run);
-        _world.Shows(() => (uint)Members | ((ulong)(uint)Groups.SessionCount << 16) | (HasStopped ? 1UL << 32 : 0) | (_leaving.IsCancellationRequested ? 1UL << 33 : 0));
+        Transport.Thread = _thread = _world.StartThread($"ring of node {id}", Host.Run);
+        _world.AddToStateHash(() => (uint)MemberCount | ((ulong)(uint)Groups.SessionCount << 16) | (HasStopped ? 1UL << 32 : 0) | (_leaving.IsCancellationRequested ? 1UL << 33 : 0));
     }
 
     /// <summary>The host that runs this node's ring thread.</summary>
     public RingHost Host { get; }
 
     /// <summary>The node's transport on the in-memory network.</summary>
-    public MemoryPorts Ports { get; }
+    public MemoryTransport Transport { get; }
 
     /// <summary>The in-memory fast-path connections of this node's sessions.</summary>
-    public MemoryLanes Lanes { get; }
+    public MemoryFastPathProvider FastPathProvider { get; }
 
     /// <summary>The services that all group sessions of this node share.</summary>
     public GroupServices Services { get; }
@@ -80,10 +80,10 @@ internal sealed class HostedNode
     public GroupApi Groups { get; }
 
     /// <summary>The history of the node's quorum states.</summary>
-    public QuorumHistory Verdicts { get; }
+    public QuorumHistory QuorumStates { get; }
 
     /// <summary>The number of members in the node's latest regular view, or 0 before the first view.</summary>
-    public int Members => _views.LastRegular?.View.Members.Count ?? 0;
+    public int MemberCount => _views.LastRegular?.View.Members.Count ?? 0;
 
     /// <summary>A token that is cancelled when the daemon starts to leave the cluster.</summary>
     public CancellationToken Leaving => _leaving.Token;
@@ -97,7 +97,7 @@ internal sealed class HostedNode
         await _leaving.CancelAsync();
         Host.Leave();
         await Host.Completion;
-        await EndAsync();
+        await EndStreamsAsync();
     }
 
     /// <summary>Simulates a crash of the daemon's process. Clients get no further responses.</summary>
@@ -105,23 +105,23 @@ internal sealed class HostedNode
     {
         HasStopped = true;
         Killed.Cancel();
-        Ports.Dispose();
+        Transport.Dispose();
         _thread.Abandon();
     }
 
     /// <summary>A token source that is cancelled when the daemon is killed.</summary>
     public CancellationTokenSource Killed { get; } = new();
 
-    private async Task EndAsync()
+    private async Task EndStreamsAsync()
     {
         _receipts.FailAll(ReceiptTable.OutcomeUnknownText, Host.Clock.ToMonotonicNanoseconds(Host.Clock.Now));
         _log.End();
-        _hub.End();
+        _eventRouter.End();
         await Groups.DrainSessionsAsync();
         HasStopped = true;
     }
 
-    private static ClusterConfiguration Configure(int nodes)
+    private static ClusterConfiguration CreateConfiguration(int nodes)
     {
         var text = new StringBuilder("cluster: web\nkey_file: k\ntiming: lan\nnodes:\n");
         for (var id = 1; id <= nodes; id++) text.Append(System.Globalization.CultureInfo.InvariantCulture, $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:5405\"] }}\n");

@@ -14,28 +14,28 @@ internal sealed class MemoryInvoker(World world) : CallInvoker
     public HostedNode? Node { get; set; }
 
     /// <summary>The number of calls made so far.</summary>
-    public int Calls => _calls.Count;
+    public int CallCount => _calls.Count;
 
     /// <summary>The tasks that run the daemon's side of each accepted call.</summary>
-    public List<Task> Serving { get; } = [];
+    public List<Task> ServerTasks { get; } = [];
 
     /// <summary>Simulates the loss of all connections.</summary>
-    public void BreakAll() => _calls.ForEach(static call => call.Break());
+    public void BreakAllConnections() => _calls.ForEach(static call => call.BreakConnection());
 
     /// <inheritdoc/>
     public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(Method<TRequest, TResponse> method, string? host, CallOptions options)
     {
-        var call = new MemoryCall(world, buffer: 4, Node?.Killed.Token ?? CancellationToken.None);
+        var call = new MemoryCall(world, bufferCapacity: 4, Node?.Killed.Token ?? CancellationToken.None);
         _calls.Add(call);
-        if (Node is { } node) Serving.Add(call.ServeAsync("session of the client", node.Groups.Session));
-        else call.Break();
+        if (Node is { } node) ServerTasks.Add(call.ServeAsync("session of the client", node.Groups.Session));
+        else call.BreakConnection();
         // The casts are safe, because the client makes only group session calls.
         return new AsyncDuplexStreamingCall<TRequest, TResponse>(
-            (IClientStreamWriter<TRequest>)(object)call, (IAsyncStreamReader<TResponse>)(object)new Encoded(call), Task.FromResult(Metadata.Empty), () => call.Status ?? Status.DefaultSuccess, static () => [], call.Vanish);
+            (IClientStreamWriter<TRequest>)(object)call, (IAsyncStreamReader<TResponse>)(object)new EncodedResponseReader(call), Task.FromResult(Metadata.Empty), () => call.Status ?? Status.DefaultSuccess, static () => [], call.CrashClient);
     }
 
     /// <summary>Serializes each response, because the client library reads responses as raw bytes.</summary>
-    private sealed class Encoded(IAsyncStreamReader<Proto.GroupResponse> responses) : IAsyncStreamReader<byte[]>
+    private sealed class EncodedResponseReader(IAsyncStreamReader<Proto.GroupResponse> responses) : IAsyncStreamReader<byte[]>
     {
         public byte[] Current => responses.Current.ToByteArray();
 

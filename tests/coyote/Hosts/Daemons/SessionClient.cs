@@ -22,38 +22,38 @@ internal sealed class SessionClient
     private readonly IAsyncStreamReader<Proto.GroupResponse> _responses;
     private readonly BatchSignal _progress = new();
     private readonly SortedDictionary<uint, Membership> _memberships = [];
-    private readonly HashSet<(ulong Seq, uint Index, ulong View)> _places = [];
-    private long _underWay;
+    private readonly HashSet<(ulong Seq, uint Index, ulong View)> _deliveredPositions = [];
+    private long _bytesInFlight;
     private uint _session;
-    private int _own;
-    private int _failed;
+    private int _ownMessagesDelivered;
+    private int _ownMessagesFailed;
     private ulong _position;
     private ulong _counter;
-    private readonly List<Proto.GroupRequest> _early = [];
-    private readonly bool _usesLane;
-    private MemoryLane? _lane;
+    private readonly List<Proto.GroupRequest> _requestsBeforeConnect = [];
+    private readonly bool _usesFastPath;
+    private MemoryFastPathConnection? _fastPath;
 
-    private SessionClient(HostedNode node, World world, string name, uint window, int buffer, bool usesLane)
+    private SessionClient(HostedNode node, World world, string name, uint window, int buffer, bool usesFastPath)
     {
-        (_world, _node, _name, Window, _usesLane) = (world, node, name, window, usesLane);
-        _call = new MemoryCall(world, buffer, node.Killed.Token) { Written = OnWritten };
+        (_world, _node, _name, WindowBytes, _usesFastPath) = (world, node, name, window, usesFastPath);
+        _call = new MemoryCall(world, buffer, node.Killed.Token) { ResponseWritten = OnWritten };
         (_requests, _responses) = (_call, _call);
-        Serving = _call.ServeAsync($"session of {name}", node.Groups.Session);
-        Reading = world.Spawn(name, ReadAsync);
-        world.Shows(() => (uint)Receipts.Count | ((ulong)(uint)Events.Count << 16) | ((ulong)(uint)Sent << 32) | ((ulong)(uint)Members << 48) | (Ended is null ? 0 : 1UL << 56) | (IsCut ? 1UL << 57 : 0));
+        ServerTask = _call.ServeAsync($"session of {name}", node.Groups.Session);
+        ReaderTask = world.Spawn(name, ReadAsync);
+        world.AddToStateHash(() => (uint)Receipts.Count | ((ulong)(uint)Events.Count << 16) | ((ulong)(uint)SentCount << 32) | ((ulong)(uint)MemberCount << 48) | (FinalStatus is null ? 0 : 1UL << 56) | (WasDisconnectedByDaemon ? 1UL << 57 : 0));
     }
 
     /// <summary>The task that runs the daemon's side of the call.</summary>
-    public Task Serving { get; }
+    public Task ServerTask { get; }
 
     /// <summary>The task that reads the responses on the client's side. It completes when the stream ends.</summary>
-    public Task Reading { get; }
+    public Task ReaderTask { get; }
 
     /// <summary>The size of the flow control window in bytes.</summary>
-    public uint Window { get; }
+    public uint WindowBytes { get; }
 
     /// <summary>Whether the client automatically grants flow control credit for the events that it reads.</summary>
-    public bool GivesCredit { get; set; } = true;
+    public bool GrantsCredit { get; set; } = true;
 
     /// <summary>Whether the client is still reading responses.</summary>
     public bool IsReading { get; private set; } = true;
@@ -62,13 +62,13 @@ internal sealed class SessionClient
     public bool IsOpen { get; private set; }
 
     /// <summary>The final status of the stream, or null while the stream is open.</summary>
-    public Status? Ended { get; private set; }
+    public Status? FinalStatus { get; private set; }
 
     /// <summary>Whether the daemon has disconnected this session with a <c>Cut</c> event.</summary>
-    public bool IsCut { get; private set; }
+    public bool WasDisconnectedByDaemon { get; private set; }
 
     /// <summary>The number of messages that the client has submitted to the daemon.</summary>
-    public int Sent { get; private set; }
+    public int SentCount { get; private set; }
 
     /// <summary>The receipts that the client has received for its messages.</summary>
     public List<Proto.Receipt> Receipts { get; } = [];
@@ -80,63 +80,63 @@ internal sealed class SessionClient
     public List<Proto.GroupEvent> Events { get; } = [];
 
     /// <summary>The received group messages, in delivery order.</summary>
-    public IEnumerable<Proto.GroupMessage> Messages => Events.Where(happened => happened.Message is not null).Select(happened => happened.Message);
+    public IEnumerable<Proto.GroupMessage> Messages => Events.Where(groupEvent => groupEvent.Message is not null).Select(groupEvent => groupEvent.Message);
 
     /// <summary>The number of group members in the latest membership event, or 0 before the first such event.</summary>
-    public int Members => Events.LastOrDefault(happened => happened.Membership is not null)?.Membership.Members.Count ?? 0;
+    public int MemberCount => Events.LastOrDefault(groupEvent => groupEvent.Membership is not null)?.Membership.Members.Count ?? 0;
 
     /// <summary>Opens a session on a node and returns its client.</summary>
-    public static SessionClient Open(World world, HostedNode node, string name, uint window = uint.MaxValue, int buffer = 4, bool usesLane = false)
+    public static SessionClient Open(World world, HostedNode node, string name, uint window = uint.MaxValue, int buffer = 4, bool usesFastPath = false)
     {
-        var client = new SessionClient(node, world, name, window, buffer, usesLane);
-        _ = client._requests.WriteAsync(new Proto.GroupRequest { Open = new Proto.OpenSession { Name = "test", WindowBytes = window, Lane = usesLane } });
+        var client = new SessionClient(node, world, name, window, buffer, usesFastPath);
+        _ = client._requests.WriteAsync(new Proto.GroupRequest { Open = new Proto.OpenSession { Name = "test", WindowBytes = window, Lane = usesFastPath } });
         return client;
     }
 
     /// <summary>Returns whether the events received so far show this session as a member of the group with the given handle.</summary>
-    public bool IsIn(uint handle = 1) => _memberships.TryGetValue(handle, out var membership) && membership is { HasJoined: true, HasLeft: false };
+    public bool IsMember(uint handle = 1) => _memberships.TryGetValue(handle, out var membership) && membership is { HasJoined: true, HasLeft: false };
 
     /// <summary>Requests to join a group.</summary>
     public void Join(string group, uint handle = 1)
     {
         _memberships[handle] = new Membership();
-        Ask(new Proto.GroupRequest { Join = new Proto.JoinGroup { Handle = handle, Group = group } });
+        SendRequest(new Proto.GroupRequest { Join = new Proto.JoinGroup { Handle = handle, Group = group } });
     }
 
     /// <summary>Requests to leave the group with the given handle.</summary>
-    public void Leave(uint handle = 1) => Ask(new Proto.GroupRequest { Leave = new Proto.LeaveGroup { Handle = handle } });
+    public void Leave(uint handle = 1) => SendRequest(new Proto.GroupRequest { Leave = new Proto.LeaveGroup { Handle = handle } });
 
     /// <summary>Sends the given number of messages in one request.</summary>
     public void Send(int messages, int bytes = 8, uint handle = 1)
     {
         var send = new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = handle } };
-        for (var i = 0; i < messages; i++) send.Send.Payloads.Add(ByteString.CopyFrom([.. Enumerable.Repeat((byte)(Sent + i), bytes)]));
+        for (var i = 0; i < messages; i++) send.Send.Payloads.Add(ByteString.CopyFrom([.. Enumerable.Repeat((byte)(SentCount + i), bytes)]));
         if (_call.Status is not null) return;
-        Sent += messages;
-        Ask(send);
+        SentCount += messages;
+        SendRequest(send);
     }
 
     /// <summary>Sends one message whose payload is the given number.</summary>
     public void SendNumbered(byte number, uint handle = 1)
     {
         if (_call.Status is not null) return;
-        Sent++;
-        Ask(new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = handle, Payloads = { ByteString.CopyFrom(number) } } });
+        SentCount++;
+        SendRequest(new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = handle, Payloads = { ByteString.CopyFrom(number) } } });
     }
 
     /// <summary>Sends a message and waits for its delivery. Afterwards, the client has received everything that was ordered before that message.</summary>
     public async Task CatchUpAsync()
     {
         Send(1);
-        var ownUpToThis = Sent;   // all earlier messages are delivered or fail before this one
-        await UntilAsync(() => _own + _failed >= ownUpToThis);
+        var sentSoFar = SentCount;   // all earlier messages are delivered or fail before this one
+        await WaitUntilAsync(() => _ownMessagesDelivered + _ownMessagesFailed >= sentSoFar);
     }
 
     /// <summary>Grants the daemon flow control credit for the given number of bytes.</summary>
-    public void Credit(long bytes)
+    public void GrantCredit(long bytes)
     {
-        _underWay -= bytes;
-        Ask(new Proto.GroupRequest { Credit = new Proto.Credit { Bytes = (ulong)bytes } });
+        _bytesInFlight -= bytes;
+        SendRequest(new Proto.GroupRequest { Credit = new Proto.Credit { Bytes = (ulong)bytes } });
     }
 
     /// <summary>Stops reading responses, to simulate a stalled client.</summary>
@@ -145,42 +145,42 @@ internal sealed class SessionClient
     /// <summary>Signals to the daemon that no more requests follow.</summary>
     public void Complete()
     {
-        if (_usesLane) Ask(new Proto.GroupRequest());
+        if (_usesFastPath) SendRequest(new Proto.GroupRequest());
         else _ = _requests.CompleteAsync();
     }
 
     /// <summary>Simulates a crash of the client's process.</summary>
-    public void Vanish()
+    public void Crash()
     {
-        _call.Vanish();
-        _lane?.Vanish();
+        _call.CrashClient();
+        _fastPath?.CrashClient();
         _progress.Raise();
     }
 
     /// <summary>Waits until a condition on the received events holds. The iteration fails if the stream ends first.</summary>
-    public async Task UntilAsync(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string what = "")
+    public async Task WaitUntilAsync(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string conditionText = "")
     {
-        await UntilOrEndAsync(condition);
-        _world.Check(condition(), $"the stream of {_name} ended with {Ended} before this condition held: {what}");
+        await WaitUntilOrEndAsync(condition);
+        _world.Check(condition(), $"the stream of {_name} ended with {FinalStatus} before this condition held: {conditionText}");
     }
 
     /// <summary>Waits until a condition on the received events holds or the stream ends. The end of the stream is not a failure.</summary>
-    public async Task UntilOrEndAsync(Func<bool> condition)
+    public async Task WaitUntilOrEndAsync(Func<bool> condition)
     {
         while (true)
         {
             var armed = _progress.Arm();
-            if (condition() || Ended is not null) return;
+            if (condition() || FinalStatus is not null) return;
             await armed;
         }
     }
 
-    private void Ask(Proto.GroupRequest request)
+    private void SendRequest(Proto.GroupRequest request)
     {
         if (_call.Status is not null) return;
-        if (!_usesLane) _ = _requests.WriteAsync(request);
-        else if (_lane is { } lane) lane.Write(request);
-        else _early.Add(request);   // queued until the fast-path connection is established
+        if (!_usesFastPath) _ = _requests.WriteAsync(request);
+        else if (_fastPath is { } fastPath) fastPath.Write(request);
+        else _requestsBeforeConnect.Add(request);   // queued until the fast-path connection is established
     }
 
     private async Task ReadAsync()
@@ -190,21 +190,21 @@ internal sealed class SessionClient
             while (await NextAsync() is { } response)
             {
                 long bytes = 0;
-                foreach (var happened in response.Events)
+                foreach (var groupEvent in response.Events)
                 {
-                    OnEvent(happened);
-                    if (happened.Position > 0) bytes += happened.CalculateSize();
+                    OnEvent(groupEvent);
+                    if (groupEvent.Position > 0) bytes += groupEvent.CalculateSize();
                 }
 
-                if (GivesCredit && bytes > 0) Credit(bytes);
+                if (GrantsCredit && bytes > 0) GrantCredit(bytes);
                 _progress.Raise();
             }
 
-            Ended = Status.DefaultSuccess;
+            FinalStatus = Status.DefaultSuccess;
         }
         catch (RpcException ended)
         {
-            Ended = ended.Status;
+            FinalStatus = ended.Status;
             _world.Check(ended.StatusCode is not (StatusCode.Unknown or StatusCode.Internal), $"a session must end with a specific status, but ended with {ended.Status}");
         }
         finally
@@ -222,70 +222,70 @@ internal sealed class SessionClient
             await armed;
         }
 
-        if (_lane is { } lane && await lane.ReadAsync() is { } response) return response;
+        if (_fastPath is { } fastPath && await fastPath.ReadAsync() is { } response) return response;
         return await _responses.MoveNext(CancellationToken.None) ? _responses.Current : null;
     }
 
     // Checks flow control when the daemon writes a response, because that shows what the daemon believes it may send.
     private void OnWritten(Proto.GroupResponse response)
     {
-        foreach (var happened in response.Events)
+        foreach (var groupEvent in response.Events)
         {
-            if (happened.Position == 0) continue;
-            _world.Check(_underWay < Window, $"the daemon must not send an event while the flow control window of {Window} bytes is full");
-            _underWay += happened.CalculateSize();
+            if (groupEvent.Position == 0) continue;
+            _world.Check(_bytesInFlight < WindowBytes, $"the daemon must not send an event while the flow control window of {WindowBytes} bytes is full");
+            _bytesInFlight += groupEvent.CalculateSize();
         }
     }
 
-    private void OnEvent(Proto.GroupEvent happened)
+    private void OnEvent(Proto.GroupEvent groupEvent)
     {
-        _world.Check(!IsCut, "no event may follow a Cut event, which disconnects the session");
-        if (happened.Position > 0)
+        _world.Check(!WasDisconnectedByDaemon, "no event may follow a Cut event, which disconnects the session");
+        if (groupEvent.Position > 0)
         {
-            _world.Check(happened.Position > _position, "events must arrive in position order");
-            _position = happened.Position;
-            Events.Add(happened);
+            _world.Check(groupEvent.Position > _position, "events must arrive in position order");
+            _position = groupEvent.Position;
+            Events.Add(groupEvent);
         }
 
-        switch (happened.EventCase)
+        switch (groupEvent.EventCase)
         {
             case Proto.GroupEvent.EventOneofCase.Opened:
                 IsOpen = true;
-                _session = happened.Opened.Self.Session;
-                if (_usesLane) TakeLane(happened.Opened.Lane);
+                _session = groupEvent.Opened.Self.Session;
+                if (_usesFastPath) ConnectFastPath(groupEvent.Opened.Lane);
                 break;
             case Proto.GroupEvent.EventOneofCase.Refused:
-                Refusals.Add(happened.Refused);
+                Refusals.Add(groupEvent.Refused);
                 break;
             case Proto.GroupEvent.EventOneofCase.Cut:
-                IsCut = true;
+                WasDisconnectedByDaemon = true;
                 break;
             case Proto.GroupEvent.EventOneofCase.Receipts:
-                foreach (var receipt in happened.Receipts.Receipts) OnReceipt(receipt);
+                foreach (var receipt in groupEvent.Receipts.Receipts) OnReceipt(receipt);
                 break;
             case Proto.GroupEvent.EventOneofCase.Membership:
-                OnMembership(happened.Membership);
+                OnMembership(groupEvent.Membership);
                 break;
             case Proto.GroupEvent.EventOneofCase.Message:
-                OnMessage(happened.Message);
+                OnMessage(groupEvent.Message);
                 break;
             default:
-                _world.Check(false, $"a session received an unexpected event: {happened.EventCase}");
+                _world.Check(false, $"a session received an unexpected event: {groupEvent.EventCase}");
                 break;
         }
     }
 
-    private void TakeLane(ByteString ticket)
+    private void ConnectFastPath(ByteString ticket)
     {
-        _lane = _node.Lanes.Take(ticket);
-        _early.ForEach(request => _lane?.Write(request));
+        _fastPath = _node.FastPathProvider.RedeemTicket(ticket);
+        _requestsBeforeConnect.ForEach(request => _fastPath?.Write(request));
     }
 
     private void OnReceipt(Proto.Receipt receipt)
     {
         Receipts.Add(receipt);
-        if (receipt.Failure.Length > 0) _failed++;
-        _world.Check(Receipts.Count <= Sent, "a session must not receive more receipts than it sent messages");
+        if (receipt.Failure.Length > 0) _ownMessagesFailed++;
+        _world.Check(Receipts.Count <= SentCount, "a session must not receive more receipts than it sent messages");
         _world.Check(receipt.Failure.Length > 0 || receipt.Seq > 0, "a receipt must contain a log position or a failure reason");
         if (receipt.Counter == 0) return;
         _world.Check(receipt.Counter > _counter, "receipts must arrive in send order");
@@ -310,12 +310,12 @@ internal sealed class SessionClient
 
     private void OnMessage(Proto.GroupMessage message)
     {
-        var isIn = IsIn(message.Handle);
-        _world.Check(isIn, "a message must arrive between the session's join and its leave");
-        var place = (message.Seq, message.Index, message.ViewNumber);
-        _world.Check(_places.Add(place), "a message must not be delivered twice");
+        var isMember = IsMember(message.Handle);
+        _world.Check(isMember, "a message must arrive between the session's join and its leave");
+        var logPosition = (message.Seq, message.Index, message.ViewNumber);
+        _world.Check(_deliveredPositions.Add(logPosition), "a message must not be delivered twice");
         _world.Check(message.Payload.Span.IndexOfAnyExcept(message.Payload.Span[0]) < 0, "a payload must arrive unchanged");
-        if (IsSelf(message.Sender)) _own++;
+        if (IsSelf(message.Sender)) _ownMessagesDelivered++;
     }
 
     private sealed class Membership

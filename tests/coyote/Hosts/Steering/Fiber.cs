@@ -8,31 +8,31 @@ namespace Membership.Exploration.Hosts.Steering;
 internal sealed class Fiber
 {
     private readonly World _world;
-    private readonly Worker _worker;
+    private readonly PooledThread _worker;
     private readonly Action _body;
     private Func<bool> _isEnabled = static () => true;
     private Func<long> _nextDue = static () => long.MaxValue;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _isAbandoned;
 
-    public Fiber(World world, string name, int place, Action body)
+    public Fiber(World world, string name, int location, Action body)
     {
-        (_world, Name, Place, _body) = (world, name, place, body);
-        _worker = Worker.Take();
-        _worker.Begin(Start);
+        (_world, Name, Location, _body) = (world, name, location, body);
+        _worker = PooledThread.Rent();
+        _worker.SetJob(RunBody);
     }
 
     /// <summary>The fiber's name in failure messages.</summary>
     public string Name { get; }
 
     /// <summary>The location that the explorer sees for this fiber's steps.</summary>
-    public int Place { get; }
+    public int Location { get; }
 
     /// <summary>The event id of the fiber's next step, or null until that step has been offered to the explorer.</summary>
-    public int? Event { get; set; }
+    public int? NextEventId { get; set; }
 
     /// <summary>A task that completes when the fiber's body has returned.</summary>
-    public Task Ended => _ended.Task;
+    public Task Completion => _ended.Task;
 
     /// <summary>Whether the fiber's body has returned.</summary>
     public bool HasEnded { get; private set; }
@@ -87,10 +87,10 @@ internal sealed class Fiber
         if (_isAbandoned) return;
         _isAbandoned = true;
         while (!HasEnded) _worker.Resume();
-        _worker.GiveBack();
+        _worker.ReturnToPool();
     }
 
-    private void Start()
+    private void RunBody()
     {
         try
         {
@@ -112,16 +112,16 @@ internal sealed class Fiber
 
     /// <summary>A pooled OS thread that runs one fiber at a time.</summary>
     [SuppressMessage("Design", "CA1001", Justification = "The instance lives until the process exits.")]
-    private sealed class Worker
+    private sealed class PooledThread
     {
-        private static readonly ConcurrentBag<Worker> Idle = [];
+        private static readonly ConcurrentBag<PooledThread> Idle = [];
 
         private readonly SemaphoreSlim _resumed = new(0);
         private readonly SemaphoreSlim _yielded = new(0);
         private readonly Thread _thread;
         private Action? _job;
 
-        private Worker()
+        private PooledThread()
         {
             _thread = new Thread(Run) { IsBackground = true, Name = "fiber" };
             _thread.Start();
@@ -129,9 +129,9 @@ internal sealed class Fiber
 
         public bool IsCurrent => Thread.CurrentThread == _thread;
 
-        public static Worker Take() => Idle.TryTake(out var idle) ? idle : new Worker();
+        public static PooledThread Rent() => Idle.TryTake(out var idle) ? idle : new PooledThread();
 
-        public void Begin(Action job) => _job = job;
+        public void SetJob(Action job) => _job = job;
 
         public void Resume()
         {
@@ -145,7 +145,7 @@ internal sealed class Fiber
             _resumed.Wait();
         }
 
-        public void GiveBack() => Idle.Add(this);
+        public void ReturnToPool() => Idle.Add(this);
 
         private void Run()
         {

@@ -7,7 +7,7 @@ public static class Seams
     private static World? _world;
 
     /// <summary>The world in which the current thread runs, or null if it runs outside any world.</summary>
-    internal static World? WorldOrNone => _world;
+    internal static World? WorldOrNull => _world;
 
     /// <summary>The world in which the current thread runs. The getter throws if there is none.</summary>
     internal static World World
@@ -37,7 +37,7 @@ public static class Seams
     }
 
     /// <summary>Marks a preemption point, at which the explorer may run another thread first.</summary>
-    public static void Point() => _world?.Point();
+    public static void Point() => _world?.OnPreemptionPoint();
 
     /// <summary>Replaces <c>Task.Run</c>. Runs the asynchronous function as an actor that the explorer schedules.</summary>
     public static Task Run(Func<Task?> start) => World.Spawn("run", async () => await (start() ?? Task.CompletedTask));
@@ -100,11 +100,11 @@ public static class Seams
     {
         if (task.IsCompleted) return await task;
         cancellationToken.ThrowIfCancellationRequested();
-        var ends = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using var cancelled = cancellationToken.UnsafeRegister(static (source, token) => ((TaskCompletionSource)source!).TrySetCanceled(token), ends);
-        await using var timer = timeout == Timeout.InfiniteTimeSpan ? null : time.CreateTimer(static source => ((TaskCompletionSource)source!).TrySetException(new TimeoutException()), ends, timeout, Timeout.InfiniteTimeSpan);
-        Forward(task, ends);
-        await ends.Task;
+        var completion = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var cancelled = cancellationToken.UnsafeRegister(static (source, token) => ((TaskCompletionSource)source!).TrySetCanceled(token), completion);
+        await using var timer = timeout == Timeout.InfiniteTimeSpan ? null : time.CreateTimer(static source => ((TaskCompletionSource)source!).TrySetException(new TimeoutException()), completion, timeout, Timeout.InfiniteTimeSpan);
+        SignalWhenCompleted(task, completion);
+        await completion.Task;
         return await task;
     }
 
@@ -120,7 +120,7 @@ public static class Seams
         var ended = Array.Find(tasks, static task => task.IsCompleted);
         if (ended is not null) return ended;
         var first = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        foreach (var task in tasks) Forward(task, first);
+        foreach (var task in tasks) SignalWhenCompleted(task, first);
         await first.Task;
         return Array.Find(tasks, static task => task.IsCompleted)!;   // not null, because the wait ends only after one of the tasks has completed
     }
@@ -137,7 +137,7 @@ public static class Seams
         foreach (var task in tasks)
         {
             var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            Forward(task, ended);
+            SignalWhenCompleted(task, ended);
             await ended.Task;
         }
 
@@ -155,7 +155,7 @@ public static class Seams
         return await Task.WhenAll(all);
     }
 
-    private static async void Forward(Task task, TaskCompletionSource to)
+    private static async void SignalWhenCompleted(Task task, TaskCompletionSource to)
     {
         try
         {

@@ -10,7 +10,7 @@ internal sealed class VirtualTime : TimeProvider
     public TimeSpan Now => TimeSpan.FromTicks(_nanoseconds / 100);
 
     /// <summary>The timers that are due, ordered by their due times.</summary>
-    public IEnumerable<VirtualTimer> Due => _timers.Where(timer => timer.DueAt <= _nanoseconds).OrderBy(timer => timer.DueAt).ToArray();
+    public IEnumerable<VirtualTimer> DueTimers => _timers.Where(timer => timer.DueAt <= _nanoseconds).OrderBy(timer => timer.DueAt).ToArray();
 
     /// <summary>The earliest future due time of any timer in nanoseconds, or <see cref="long.MaxValue"/> if there is none.</summary>
     public long NextDue
@@ -45,7 +45,7 @@ internal sealed class VirtualTime : TimeProvider
     }
 
     /// <summary>Advances the clock to the given time. The clock never moves backwards.</summary>
-    public void MoveTo(long nanoseconds) => _nanoseconds = Math.Max(_nanoseconds, nanoseconds);
+    public void AdvanceTo(long nanoseconds) => _nanoseconds = Math.Max(_nanoseconds, nanoseconds);
 
     /// <summary>Returns a task that completes after the given amount of virtual time.</summary>
     public Task Delay(TimeSpan time, CancellationToken cancellationToken = default) => Task.Delay(time, this, cancellationToken);
@@ -59,21 +59,21 @@ internal sealed class VirtualTime : TimeProvider
         public long DueAt { get; private set; } = long.MaxValue;
 
         /// <summary>The event id of the timer's next firing, or null until that firing has been offered to the explorer.</summary>
-        public int? Event { get; set; }
+        public int? NextEventId { get; set; }
 
         /// <summary>Invokes the timer's callback, and reschedules the timer if it is periodic.</summary>
         public void Fire()
         {
-            Event = null;
+            NextEventId = null;
             if (_period > 0) DueAt = time._nanoseconds + _period;
-            else End();
+            else Stop();
             callback(state);
         }
 
         /// <inheritdoc/>
         public bool Change(TimeSpan dueTime, TimeSpan period)
         {
-            End();
+            Stop();
             _period = period > TimeSpan.Zero ? period.Ticks * 100 : 0;
             if (dueTime == Timeout.InfiniteTimeSpan) return true;
             DueAt = time._nanoseconds + (dueTime.Ticks * 100);
@@ -82,16 +82,16 @@ internal sealed class VirtualTime : TimeProvider
         }
 
         /// <inheritdoc/>
-        public void Dispose() => End();
+        public void Dispose() => Stop();
 
         /// <inheritdoc/>
         public ValueTask DisposeAsync()
         {
-            End();
+            Stop();
             return ValueTask.CompletedTask;
         }
 
-        private void End()
+        private void Stop()
         {
             DueAt = long.MaxValue;
             time._timers.Remove(this);

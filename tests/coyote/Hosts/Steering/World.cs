@@ -15,29 +15,29 @@ internal sealed class World
     /// <summary>The number of steps after which an iteration fails as non-terminating.</summary>
     public const int StepsMax = 50_000;
 
-    private const int TimePlace = 0;
-    private const string Main = "main";
-    private const string End = "all that was begun comes to its end";
+    private const int TimeLocation = 0;
+    private const string MainActorName = "main";
+    private const string CompletionMonitor = "all that was begun comes to its end";
 
     private readonly IExploration _exploration;
-    private readonly List<Work> _ready = [];
+    private readonly List<QueuedContinuation> _ready = [];
     private readonly List<Fiber> _fibers = [];
     private readonly HashSet<Fiber> _pumps = [];
-    private readonly List<string> _places = ["time"];
-    private readonly List<ulong> _placeHashes = [0];
+    private readonly List<string> _locationNames = ["time"];
+    private readonly List<ulong> _locationHashes = [0];
     private readonly List<(string Name, Task Task)> _tasks = [];
     private readonly List<int> _events = [];
-    private readonly List<int> _eventPlaces = [];
-    private readonly List<Action> _acts = [];
-    private readonly List<Func<ulong>> _parts = [];
-    private ulong _able;
+    private readonly List<int> _eventLocations = [];
+    private readonly List<Action> _eventActions = [];
+    private readonly List<Func<ulong>> _stateHashSources = [];
+    private ulong _runnableHash;
     private int _lastEvent;
     private int _steps;
     private bool _isExploring = true;
     private Fiber? _running;
-    private Fiber? _last;
+    private Fiber? _lastFiber;
     private string? _failure;
-    private ExceptionDispatchInfo? _interruption;
+    private ExceptionDispatchInfo? _iterationEndException;
 
     public World(IExploration exploration)
     {
@@ -56,13 +56,13 @@ internal sealed class World
     public int Steps => _steps;
 
     /// <summary>The remaining number of times that the clock may advance to the next timer while other work is runnable. Otherwise the clock advances only when nothing else can run.</summary>
-    public int EarlyTimers { get; set; }
+    public int EarlyTimerBudget { get; set; }
 
     /// <summary>The remaining number of times that a thread may be preempted before it accesses shared state. Otherwise a thread runs until its next wait.</summary>
-    public int Preemptions { get; set; }
+    public int PreemptionBudget { get; set; }
 
     /// <summary>Whether each actor gets its own thread, so that it can also be preempted within a continuation. Not suitable for code that holds locks.</summary>
-    public bool HasThreads { get; init; }
+    public bool UsesThreadPerActor { get; init; }
 
     /// <summary>Runs one iteration in a new world, until the main task and all tasks that it starts have completed.</summary>
     public static void Run(IExploration exploration, Func<World, Task> main) => Run(new World(exploration), main);
@@ -74,11 +74,11 @@ internal sealed class World
         Seams.World = world;
         try
         {
-            exploration.Hot(End);
-            var all = world.Spawn(Main, () => main(world));
-            world.Drive(() => all.IsCompleted && world._ready.Count == 0 && world._pumps.All(static pump => !pump.IsEnabled));
-            world.CheckEnded();
-            exploration.Cold(End);
+            exploration.Hot(CompletionMonitor);
+            var all = world.Spawn(MainActorName, () => main(world));
+            world.RunStepsUntil(() => all.IsCompleted && world._ready.Count == 0 && world._pumps.All(static pump => !pump.IsEnabled));
+            world.CheckAllActorsCompleted();
+            exploration.Cold(CompletionMonitor);
         }
         finally
         {
@@ -88,13 +88,13 @@ internal sealed class World
     }
 
     /// <summary>Registers a value for the state hash that is reported at each step. The hash also includes the runnable work. It guides coverage but is too coarse for a proof. If no value is registered, no state is reported.</summary>
-    public void Shows(Func<ulong> part) => _parts.Add(part);
+    public void AddToStateHash(Func<ulong> source) => _stateHashSources.Add(source);
 
     /// <summary>Lets the explorer choose a non-negative integer less than <paramref name="exclusiveMax"/>.</summary>
-    public int Draw(int exclusiveMax) => exclusiveMax > 1 ? Ask(() => _exploration.NextInteger(exclusiveMax)) : 0;
+    public int ChooseInteger(int exclusiveMax) => exclusiveMax > 1 ? MakeChoice(() => _exploration.NextInteger(exclusiveMax)) : 0;
 
     /// <summary>Lets the explorer choose a boolean value.</summary>
-    public bool DrawBoolean() => Ask(_exploration.NextBoolean);
+    public bool ChooseBoolean() => MakeChoice(_exploration.NextBoolean);
 
     /// <summary>Ends the iteration as failed unless the condition holds.</summary>
     public void Check(bool condition, string message)
@@ -108,8 +108,8 @@ internal sealed class World
     public Task Spawn(string name, Func<Task> body)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var place = NewPlace(name);
-        SynchronizationContext context = HasThreads ? StartPump(name, place) : new ActorContext(this, place);
+        var location = AddLocation(name);
+        SynchronizationContext context = UsesThreadPerActor ? StartPump(name, location) : new ActorContext(this, location);
         context.Post(_ => Begin(body, done), null);
         _tasks.Add((name, done.Task));
         return done.Task;
@@ -135,22 +135,22 @@ internal sealed class World
     /// <summary>Starts a thread whose steps the explorer schedules.</summary>
     public Fiber StartThread(string name, Action body)
     {
-        var fiber = new Fiber(this, name, NewPlace(name), body);
+        var fiber = new Fiber(this, name, AddLocation(name), body);
         _fibers.Add(fiber);
         return fiber;
     }
 
-    private PumpContext StartPump(string name, int place)
+    private PumpContext StartPump(string name, int location)
     {
         Fiber fiber = null!;   // assigned below, before the fiber runs
         var context = new PumpContext();
-        fiber = new Fiber(this, name, place, () =>
+        fiber = new Fiber(this, name, location, () =>
         {
             SynchronizationContext.SetSynchronizationContext(context);
             while (true)
             {
-                fiber.Wait(() => context.Waiting.Count > 0, static () => long.MaxValue);
-                var (callback, state) = context.Waiting.Dequeue();
+                fiber.Wait(() => context.PendingCallbacks.Count > 0, static () => long.MaxValue);
+                var (callback, state) = context.PendingCallbacks.Dequeue();
                 callback(state);
             }
         });
@@ -160,13 +160,13 @@ internal sealed class World
     }
 
     /// <summary>Runs the oldest runnable work, without consulting the explorer, until the condition holds. Use this for phases that the suite does not test, such as startup.</summary>
-    public async Task SettleAsync(Func<bool> until, string what)
+    public async Task SettleAsync(Func<bool> until, string description)
     {
         _isExploring = false;
-        var limit = Time.Now + SettleMax;
+        var limit = Time.Now + SettleTimeout;
         while (!until())
         {
-            Check(Time.Now < limit, $"timed out waiting for: {what}");
+            Check(Time.Now < limit, $"timed out waiting for: {description}");
             await Time.Delay(TimeSpan.FromMilliseconds(1));
         }
 
@@ -174,91 +174,91 @@ internal sealed class World
     }
 
     /// <summary>The maximum virtual time that <see cref="SettleAsync"/> waits for its condition.</summary>
-    private static readonly TimeSpan SettleMax = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan SettleTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Marks a preemption point: the current thread is about to access shared state, and another thread may run first.</summary>
-    public void Point()
+    public void OnPreemptionPoint()
     {
-        if (Preemptions > 0 && _running is { } fiber && fiber.IsCurrent) fiber.Pause();
+        if (PreemptionBudget > 0 && _running is { } fiber && fiber.IsCurrent) fiber.Pause();
     }
 
     /// <summary>Queues a continuation to run as a separate step.</summary>
-    public void Queue(int place, SendOrPostCallback callback, object? state, SynchronizationContext? context)
+    public void Queue(int location, SendOrPostCallback callback, object? state, SynchronizationContext? context)
     {
-        if (!ReferenceEquals(Seams.WorldOrNone, this)) _failure ??= $"{_places[place]} continued outside the explorer's control: some work escaped to the thread pool";
-        _ready.Add(new Work(++_lastEvent, place, callback, state, context));
+        if (!ReferenceEquals(Seams.WorldOrNull, this)) _failure ??= $"{_locationNames[location]} continued outside the explorer's control: some work escaped to the thread pool";
+        _ready.Add(new QueuedContinuation(++_lastEvent, location, callback, state, context));
     }
 
     // The explorer may end the iteration by throwing from a choice. The calling code may catch that exception, so it is saved here and rethrown after the step.
-    private T Ask<T>(Func<T> draw)
+    private T MakeChoice<T>(Func<T> choose)
     {
         try
         {
-            return draw();
+            return choose();
         }
         catch (Exception ended)
         {
-            _interruption = ExceptionDispatchInfo.Capture(ended);
+            _iterationEndException = ExceptionDispatchInfo.Capture(ended);
             throw;
         }
     }
 
-    private int NewPlace(string name)
+    private int AddLocation(string name)
     {
-        _places.Add(name);
+        _locationNames.Add(name);
         var hash = 0UL;
-        foreach (var letter in name) hash = Mixed(hash ^ letter);
-        _placeHashes.Add(hash);
-        return _places.Count - 1;
+        foreach (var letter in name) hash = Mix(hash ^ letter);
+        _locationHashes.Add(hash);
+        return _locationNames.Count - 1;
     }
 
-    private void Drive(Func<bool> isDone)
+    private void RunStepsUntil(Func<bool> isDone)
     {
         while (!isDone())
         {
-            Collect();
-            if (_events.Count == 0) Fail($"deadlock: no step can run, but these are still waiting: {Waiting()}");
-            if (_parts.Count > 0 && _isExploring) _exploration.Observe(Fingerprint());
-            if (++_steps > StepsMax) Fail($"the iteration does not terminate; still running after {StepsMax} steps: {Waiting()}");
-            var next = _events.Count == 1 || !_isExploring ? 0 : _exploration.PickNext(CollectionsMarshal.AsSpan(_events), CollectionsMarshal.AsSpan(_eventPlaces));
-            _acts[next]();
-            _interruption?.Throw();
+            CollectRunnableSteps();
+            if (_events.Count == 0) Fail($"deadlock: no step can run, but these are still waiting: {ListUnfinishedActors()}");
+            if (_stateHashSources.Count > 0 && _isExploring) _exploration.Observe(ComputeStateHash());
+            if (++_steps > StepsMax) Fail($"the iteration does not terminate; still running after {StepsMax} steps: {ListUnfinishedActors()}");
+            var next = _events.Count == 1 || !_isExploring ? 0 : _exploration.PickNext(CollectionsMarshal.AsSpan(_events), CollectionsMarshal.AsSpan(_eventLocations));
+            _eventActions[next]();
+            _iterationEndException?.Throw();
             if (_failure is { } failure) Fail(failure);
         }
     }
 
-    private ulong Fingerprint()
+    private ulong ComputeStateHash()
     {
-        var hash = _able;
-        foreach (var part in _parts) hash = Mixed(hash ^ part());
+        var hash = _runnableHash;
+        foreach (var source in _stateHashSources) hash = Mix(hash ^ source());
         return hash;
     }
 
     // Collects the runnable steps. Their hash ignores order, so states that differ only in which step has waited longest are equal.
-    private void Collect()
+    private void CollectRunnableSteps()
     {
-        _able = 0;
+        _runnableHash = 0;
         _events.Clear();
-        _eventPlaces.Clear();
-        _acts.Clear();
-        if (_last is { IsEnabled: true } last) Add(Kind.Thread, last.Event ??= ++_lastEvent, last.Place, () => Run(last));   // the first option continues the last thread; any other option preempts it
-        if (_last is { IsPaused: true } && Preemptions == 0) return;
+        _eventLocations.Clear();
+        _eventActions.Clear();
+        if (_lastFiber is { IsEnabled: true } last) AddRunnableStep(StepKind.Thread, last.NextEventId ??= ++_lastEvent, last.Location, () => Run(last));   // the first option continues the last thread; any other option preempts it
+        if (_lastFiber is { IsPaused: true } && PreemptionBudget == 0) return;
         foreach (var fiber in _fibers)
         {
-            if (fiber != _last && fiber.IsEnabled) Add(Kind.Thread, fiber.Event ??= ++_lastEvent, fiber.Place, () => Run(fiber));
+            if (fiber != _lastFiber && fiber.IsEnabled) AddRunnableStep(StepKind.Thread, fiber.NextEventId ??= ++_lastEvent, fiber.Location, () => Run(fiber));
         }
 
-        foreach (var work in _ready) Add(Kind.Continuation, work.Event, work.Place, () => Run(work));
-        foreach (var timer in Time.Due) Add(Kind.Timer, timer.Event ??= ++_lastEvent, TimePlace, timer.Fire);
+        foreach (var work in _ready) AddRunnableStep(StepKind.Continuation, work.Event, work.Location, () => Run(work));
+        foreach (var timer in Time.DueTimers) AddRunnableStep(StepKind.Timer, timer.NextEventId ??= ++_lastEvent, TimeLocation, timer.Fire);
         var next = NextDue();
         if (next == long.MaxValue) return;
-        if (_events.Count == 0) Add(Kind.Time, ++_lastEvent, TimePlace, () => Time.MoveTo(next));
-        else if (EarlyTimers > 0 && _isExploring)
+        if (_events.Count == 0) AddRunnableStep(StepKind.Time, ++_lastEvent, TimeLocation, () => Time.AdvanceTo(next));
+        else if (EarlyTimerBudget > 0 && _isExploring)
         {
-            Add(Kind.Time, int.MaxValue, TimePlace, () =>
+            AddRunnableStep(StepKind.Time, int.MaxValue, TimeLocation, () =>
             {
-                EarlyTimers--;
-                Time.MoveTo(next);
+                EarlyTimerBudget--;
+                Time.AdvanceTo(next);
             });
         }
     }
@@ -270,49 +270,49 @@ internal sealed class World
         return next;
     }
 
-    private void Add(Kind kind, int happening, int place, Action act)
+    private void AddRunnableStep(StepKind kind, int eventId, int location, Action action)
     {
-        _able += Mixed(_placeHashes[place] + (ulong)kind);
-        _events.Add(happening);
-        _eventPlaces.Add(place);
-        _acts.Add(act);
+        _runnableHash += Mix(_locationHashes[location] + (ulong)kind);
+        _events.Add(eventId);
+        _eventLocations.Add(location);
+        _eventActions.Add(action);
     }
 
-    private void Run(Work work)
+    private void Run(QueuedContinuation work)
     {
-        Overtake(null);
+        SwitchToFiber(null);
         _ready.Remove(work);
         SynchronizationContext.SetSynchronizationContext(work.Context);
         work.Callback(work.State);
     }
 
-    private void Overtake(Fiber? by)
+    private void SwitchToFiber(Fiber? next)
     {
-        if (_last is { IsPaused: true } && _last != by) Preemptions--;
-        _last = by;
+        if (_lastFiber is { IsPaused: true } && _lastFiber != next) PreemptionBudget--;
+        _lastFiber = next;
     }
 
     private void Run(Fiber fiber)
     {
-        Overtake(fiber);
-        fiber.Event = null;
+        SwitchToFiber(fiber);
+        fiber.NextEventId = null;
         _running = fiber;
         fiber.Resume();
         _running = null;
         if (fiber.Failure is { } failure) _failure ??= $"{fiber.Name} failed: {failure}";
     }
 
-    private void CheckEnded()
+    private void CheckAllActorsCompleted()
     {
-        if (_tasks.Find(task => !task.Task.IsCompleted) is { Name: not null } waiting) Drive(() => _tasks.TrueForAll(task => task.Task.IsCompleted));
+        if (_tasks.Find(task => !task.Task.IsCompleted) is { Name: not null } waiting) RunStepsUntil(() => _tasks.TrueForAll(task => task.Task.IsCompleted));
         foreach (var (name, task) in _tasks)
         {
             if (task.Exception is { } failure) Fail($"{name} failed: {failure.InnerException}");
-            if (name is Main && task.IsCanceled) Fail($"{name} was cancelled before it completed its checks");
+            if (name is MainActorName && task.IsCanceled) Fail($"{name} was cancelled before it completed its checks");
         }
     }
 
-    private string Waiting() => string.Join(", ", _tasks.Where(task => !task.Task.IsCompleted).Select(task => task.Name).Concat(_fibers.Where(fiber => !fiber.HasEnded && !_pumps.Contains(fiber)).Select(fiber => fiber.Name)));
+    private string ListUnfinishedActors() => string.Join(", ", _tasks.Where(task => !task.Task.IsCompleted).Select(task => task.Name).Concat(_fibers.Where(fiber => !fiber.HasEnded && !_pumps.Contains(fiber)).Select(fiber => fiber.Name)));
 
     private void Fail(string message)
     {
@@ -320,14 +320,14 @@ internal sealed class World
         throw new CheckFailedException(message);   // unreachable if the failed assertion ends the iteration
     }
 
-    private static ulong Mixed(ulong value)
+    private static ulong Mix(ulong value)
     {
         value *= 0x9E3779B97F4A7C15;
         return (value ^ (value >> 29)) + 1;
     }
 
     /// <summary>The kind of work that a step runs.</summary>
-    private enum Kind
+    private enum StepKind
     {
         Continuation,
         Thread,
@@ -335,17 +335,17 @@ internal sealed class World
         Time,
     }
 
-    private sealed record Work(int Event, int Place, SendOrPostCallback Callback, object? State, SynchronizationContext? Context)
+    private sealed record QueuedContinuation(int Event, int Location, SendOrPostCallback Callback, object? State, SynchronizationContext? Context)
     {
-        public bool Equals(Work? other) => ReferenceEquals(this, other);
+        public bool Equals(QueuedContinuation? other) => ReferenceEquals(this, other);
 
         public override int GetHashCode() => Event;
     }
 
     /// <summary>The synchronization context of an actor without its own thread. Each continuation becomes a step.</summary>
-    private sealed class ActorContext(World world, int place) : SynchronizationContext
+    private sealed class ActorContext(World world, int location) : SynchronizationContext
     {
-        public override void Post(SendOrPostCallback d, object? state) => world.Queue(place, d, state, this);
+        public override void Post(SendOrPostCallback d, object? state) => world.Queue(location, d, state, this);
 
         public override void Send(SendOrPostCallback d, object? state) => throw new NotSupportedException("an actor must not wait synchronously for another actor within a step");
 
@@ -355,9 +355,9 @@ internal sealed class World
     /// <summary>The synchronization context of an actor with its own thread. Continuations are queued for that thread.</summary>
     private sealed class PumpContext : SynchronizationContext
     {
-        public Queue<(SendOrPostCallback Callback, object? State)> Waiting { get; } = new();
+        public Queue<(SendOrPostCallback Callback, object? State)> PendingCallbacks { get; } = new();
 
-        public override void Post(SendOrPostCallback d, object? state) => Waiting.Enqueue((d, state));
+        public override void Post(SendOrPostCallback d, object? state) => PendingCallbacks.Enqueue((d, state));
 
         public override void Send(SendOrPostCallback d, object? state) => throw new NotSupportedException("an actor must not wait synchronously for another actor within a step");
 
@@ -367,7 +367,7 @@ internal sealed class World
     /// <summary>A task scheduler that runs each task as a separate step.</summary>
     private sealed class WorldScheduler(World world) : TaskScheduler
     {
-        private readonly ActorContext _context = new(world, TimePlace);
+        private readonly ActorContext _context = new(world, TimeLocation);
 
         protected override void QueueTask(Task task) => _context.Post(_ => TryExecuteTask(task), null);
 

@@ -18,19 +18,19 @@ internal static class Clients
     public static void Dispose(IExploration exploration) => Run(exploration, async (world, invoker, client, node) =>
     {
         var group = await client.JoinAsync("g");
-        var sends = Enumerable.Range(0, 3).Select(_ => Outcome(group, world)).ToArray();
+        var sends = Enumerable.Range(0, 3).Select(_ => SendAndGetOutcomeAsync(group, world)).ToArray();
         var loss = world.Spawn("loss", async () =>
         {
-            if (world.DrawBoolean()) invoker.Node = null;
+            if (world.ChooseBoolean()) invoker.Node = null;
             await Task.Yield();
-            invoker.BreakAll();
-            if (world.DrawBoolean()) await Task.Yield();
+            invoker.BreakAllConnections();
+            if (world.ChooseBoolean()) await Task.Yield();
             invoker.Node = node;
         });
-        var begun = world.Time.Now;
-        var disposal = world.Spawn("dispose", () => world.DrawBoolean() ? group.DisposeAsync().AsTask() : client.DisposeAsync().AsTask());
+        var startedAt = world.Time.Now;
+        var disposal = world.Spawn("dispose", () => world.ChooseBoolean() ? group.DisposeAsync().AsTask() : client.DisposeAsync().AsTask());
         await disposal;
-        world.Check(world.Time.Now - begun < new MembershipClientOptions().CallTimeout, "disposal must not wait for a response that cannot arrive");
+        world.Check(world.Time.Now - startedAt < new MembershipClientOptions().CallTimeout, "disposal must not wait for a response that cannot arrive");
         await loss;
         foreach (var send in sends) await send;
         await client.DisposeAsync();
@@ -40,12 +40,12 @@ internal static class Clients
     /// <summary>Cancels a send while the connection is lost and restored. Another member compares the messages that it received with the outcomes that the sender got.</summary>
     public static void CancelSend(IExploration exploration) => Run(exploration, async (world, invoker, client, node) =>
     {
-        var witness = SessionClient.Open(world, node, "witness");
-        witness.Join("g");
+        var observer = SessionClient.Open(world, node, "witness");
+        observer.Join("g");
         var group = await client.JoinAsync("g", new GroupOptions { WithoutUpdates = true });
-        await witness.UntilAsync(() => witness.IsIn());
+        await observer.WaitUntilAsync(() => observer.IsMember());
         using var cancel = new CancellationTokenSource();
-        var sends = Enumerable.Range(1, 3).Select(number => Outcome(group, world, (byte)number, cancellationToken: number == 2 ? cancel.Token : CancellationToken.None)).ToArray();
+        var sends = Enumerable.Range(1, 3).Select(number => SendAndGetOutcomeAsync(group, world, (byte)number, cancellationToken: number == 2 ? cancel.Token : CancellationToken.None)).ToArray();
         var cancelling = world.Spawn("cancel", () =>
         {
             cancel.Cancel();
@@ -53,23 +53,23 @@ internal static class Clients
         });
         var loss = world.Spawn("loss", () =>
         {
-            if (world.DrawBoolean()) invoker.BreakAll();
+            if (world.ChooseBoolean()) invoker.BreakAllConnections();
             return Task.CompletedTask;
         });
         await cancelling;
         await loss;
         foreach (var send in sends) await send;
         await client.DisposeAsync();
-        foreach (var serving in invoker.Serving) await serving;
-        await witness.CatchUpAsync();
-        world.Check(witness.Members == 1, "a disposed client must have left its groups");
+        foreach (var serving in invoker.ServerTasks) await serving;
+        await observer.CatchUpAsync();
+        world.Check(observer.MemberCount == 1, "a disposed client must have left its groups");
         for (var number = 1; number <= 3; number++)
         {
-            Compare(world, await sends[number - 1], witness.Messages.Count(message => message.Payload.Length == 1 && message.Payload[0] == number));
+            CheckOutcomeMatchesDeliveries(world, await sends[number - 1], observer.Messages.Count(message => message.Payload.Length == 1 && message.Payload[0] == number));
         }
 
-        witness.Complete();
-        await witness.Serving;
+        observer.Complete();
+        await observer.ServerTask;
     });
 
     /// <summary>Reads a group's updates while the client's connection is lost repeatedly.</summary>
@@ -81,28 +81,28 @@ internal static class Clients
         var numbers = new List<byte>();
         var reading = world.Spawn("reading", async () =>
         {
-            var isSure = true;
+            var expectsNoGap = true;
             await foreach (var update in group.ReadAllAsync())
             {
-                if (update is GroupUpdate.Interrupted) isSure = false;
+                if (update is GroupUpdate.Interrupted) expectsNoGap = false;
                 if (update is not GroupUpdate.Message { Payload: var payload }) continue;
                 var number = payload.Span[0];
                 world.Check(numbers.Count == 0 || number > numbers[^1], "messages must arrive once and in order");
-                world.Check(!isSure || number == (numbers.Count == 0 ? number : numbers[^1] + 1), "messages may be missing only after an Interrupted update");
+                world.Check(!expectsNoGap || number == (numbers.Count == 0 ? number : numbers[^1] + 1), "messages may be missing only after an Interrupted update");
                 numbers.Add(number);
-                isSure = true;
+                expectsNoGap = true;
                 if (number >= 6) return;
             }
         });
         var loss = world.Spawn("loss", async () =>
         {
-            for (var i = world.Draw(3); i > 0; i--)
+            for (var i = world.ChooseInteger(3); i > 0; i--)
             {
-                invoker.BreakAll();
+                invoker.BreakAllConnections();
                 await Task.Yield();
             }
         });
-        await other.UntilAsync(() => other.IsIn());
+        await other.WaitUntilAsync(() => other.IsMember());
         for (byte number = 1; number <= 5; number++) other.SendNumbered(number);
         await loss;
         for (byte number = 6; !reading.IsCompleted; number++)
@@ -113,82 +113,82 @@ internal static class Clients
 
         await reading;
         other.Complete();
-        await other.Serving;
+        await other.ServerTask;
         await client.DisposeAsync();
     });
 
     /// <summary>Stops the daemon while its client is sending. A member on the other node compares the messages that it received with the outcomes that the sender got.</summary>
     public static void StopDaemon(IExploration exploration) => World.Run(exploration, async world =>
     {
-        var ring = new MemoryRing(world);
-        HostedNode[] nodes = [new(ring, 1, 2), new(ring, 2, 2)];
-        await world.SettleAsync(() => nodes[0].Members == 2 && nodes[1].Members == 2, "a view with both nodes");
-        var witness = SessionClient.Open(world, nodes[1], "witness");
-        witness.Join("g");
-        var client = Create(world, new MemoryInvoker(world) { Node = nodes[0] }, TimeSpan.Zero);
+        var network = new MemoryNetwork(world);
+        HostedNode[] nodes = [new(network, 1, 2), new(network, 2, 2)];
+        await world.SettleAsync(() => nodes[0].MemberCount == 2 && nodes[1].MemberCount == 2, "a view with both nodes");
+        var observer = SessionClient.Open(world, nodes[1], "witness");
+        observer.Join("g");
+        var client = CreateClient(world, new MemoryInvoker(world) { Node = nodes[0] }, TimeSpan.Zero);
         var group = await client.JoinAsync("g", new GroupOptions { WithoutUpdates = true });
-        await witness.UntilAsync(() => witness.Members == 2);
-        var level = world.DrawBoolean() ? DeliveryLevel.Safe : DeliveryLevel.Agreed;
-        Task<Told>[] sends = [.. Enumerable.Range(1, 3).Select(number => Outcome(group, world, (byte)number, level))];
+        await observer.WaitUntilAsync(() => observer.MemberCount == 2);
+        var level = world.ChooseBoolean() ? DeliveryLevel.Safe : DeliveryLevel.Agreed;
+        Task<ReportedOutcome>[] sends = [.. Enumerable.Range(1, 3).Select(number => SendAndGetOutcomeAsync(group, world, (byte)number, level))];
         var stopping = world.Spawn("stop", nodes[0].StopAsync);
         foreach (var send in sends) await send;
         await stopping;
-        await witness.UntilAsync(() => witness.Members == 1);
-        await witness.CatchUpAsync();
-        for (var number = 1; number <= 3; number++) Compare(world, await sends[number - 1], witness.Messages.Count(message => message.Payload.Length == 1 && message.Payload[0] == number));
+        await observer.WaitUntilAsync(() => observer.MemberCount == 1);
+        await observer.CatchUpAsync();
+        for (var number = 1; number <= 3; number++) CheckOutcomeMatchesDeliveries(world, await sends[number - 1], observer.Messages.Count(message => message.Payload.Length == 1 && message.Payload[0] == number));
         await client.DisposeAsync();
-        witness.Complete();
-        await witness.Serving;
+        observer.Complete();
+        await observer.ServerTask;
         await nodes[1].StopAsync();
     });
 
-    private enum Told
+    private enum ReportedOutcome
     {
         Delivered,
         NotSent,
         InDoubt,
     }
 
-    private static void Compare(World world, Told told, int seen)
+    private static void CheckOutcomeMatchesDeliveries(World world, ReportedOutcome outcome, int deliveryCount)
     {
-        world.Check(seen <= 1, "a message must not be delivered twice");
-        world.Check(told is not Told.Delivered || seen == 1, "a message with a receipt must have been delivered");
-        world.Check(told is not Told.NotSent || seen == 0, "a message reported as not sent must not have been delivered");
+        world.Check(deliveryCount <= 1, "a message must not be delivered twice");
+        world.Check(outcome is not ReportedOutcome.Delivered || deliveryCount == 1, "a message with a receipt must have been delivered");
+        world.Check(outcome is not ReportedOutcome.NotSent || deliveryCount == 0, "a message reported as not sent must not have been delivered");
     }
 
-    private static async Task<Told> Outcome(ProcessGroup group, World world, byte number = 1, DeliveryLevel level = DeliveryLevel.Agreed, CancellationToken cancellationToken = default)
+    private static async Task<ReportedOutcome> SendAndGetOutcomeAsync(ProcessGroup group, World world, byte number = 1, DeliveryLevel level = DeliveryLevel.Agreed, CancellationToken cancellationToken = default)
     {
         try
         {
             await group.SendAsync(new[] { number }, level, cancellationToken);
-            return Told.Delivered;
+            return ReportedOutcome.Delivered;
         }
         catch (GroupSendException failed)
         {
-            return failed.IsIndeterminate ? Told.InDoubt : Told.NotSent;
+            return failed.IsIndeterminate ? ReportedOutcome.InDoubt : ReportedOutcome.NotSent;
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            return Told.InDoubt;
+            return ReportedOutcome.InDoubt;
         }
         catch (ObjectDisposedException)
         {
-            return Told.NotSent;
+            return ReportedOutcome.NotSent;
         }
     }
 
-    private static MembershipClient Create(World world, MemoryInvoker invoker, TimeSpan reconnectFor) => MembershipClient.Create(
+    private static MembershipClient CreateClient(World world, MemoryInvoker invoker, TimeSpan reconnectFor) => MembershipClient.Create(
         new MembershipClientOptions { TimeProvider = world.Time, ProgramName = "test", ReconnectFor = reconnectFor }, static () => new Random(1), invoker);
 
     private static void Run(IExploration exploration, Func<World, MemoryInvoker, MembershipClient, HostedNode, Task> body) => World.Run(exploration, async world =>
     {
-        var ring = new MemoryRing(world);
-        var node = new HostedNode(ring, 1, 1);
-        await world.SettleAsync(() => node.Members == 1, "a view with the single node");
+        var network = new MemoryNetwork(world);
+        var node = new HostedNode(network, 1, 1);
+        await world.SettleAsync(() => node.MemberCount == 1, "a view with the single node");
         var invoker = new MemoryInvoker(world) { Node = node };
-        var client = Create(world, invoker, Timeout.InfiniteTimeSpan);
+        var client = CreateClient(world, invoker, Timeout.InfiniteTimeSpan);
         await body(world, invoker, client, node);
-        foreach (var serving in invoker.Serving) await serving;
+        foreach (var serving in invoker.ServerTasks) await serving;
         await node.StopAsync();
     });
 }

@@ -35,46 +35,46 @@ internal static class Reloads
 
     private static async Task DuringViewChangeAsync(World world, string folder)
     {
-        var ring = new MemoryRing(world);
-        IReadOnlyList<ClusterKey> keys = [new(1, true, Key(1))];
-        HostedNode[] nodes = [new(ring, 1, 2, keys: keys), new(ring, 2, 2, keys: keys)];
-        await world.SettleAsync(() => nodes[0].Members == 2 && nodes[1].Members == 2, "a view with both nodes");
-        var running = Write(folder, "1 active " + Secret(1));
+        var network = new MemoryNetwork(world);
+        IReadOnlyList<ClusterKey> keys = [new(1, true, CreateKey(1))];
+        HostedNode[] nodes = [new(network, 1, 2, keys: keys), new(network, 2, 2, keys: keys)];
+        await world.SettleAsync(() => nodes[0].MemberCount == 2 && nodes[1].MemberCount == 2, "a view with both nodes");
+        var running = WriteConfiguration(folder, "1 active " + CreateBase64Key(1));
         var reload = new ConfigurationReload(nodes[0].Host, running, "n1", keys, new CurrentConfiguration(running));
 
-        List<Proto.ReloadResponse> told = [];
+        List<Proto.ReloadResponse> responses = [];
         var leaving = world.Spawn("view change", async () =>
         {
-            if (world.DrawBoolean()) nodes[1].Kill();
+            if (world.ChooseBoolean()) nodes[1].Kill();
             else await nodes[1].StopAsync();
         });
-        var first = Reload("first reload", "1 active " + Secret(1), "2 accepted " + Secret(2));
-        var second = Reload("second reload", "1 accepted " + Secret(1), "2 active " + Secret(2));
+        var first = StartReload("first reload", "1 active " + CreateBase64Key(1), "2 accepted " + CreateBase64Key(2));
+        var second = StartReload("second reload", "1 accepted " + CreateBase64Key(1), "2 active " + CreateBase64Key(2));
         await first;
         await second;
         await leaving;
-        world.Check(told.Count == 2 && told.TrueForAll(result => result.Applied && result.Mistakes.Count == 0), "a reload of valid files must be applied");
+        world.Check(responses.Count == 2 && responses.TrueForAll(result => result.Applied && result.Mistakes.Count == 0), "a reload of valid files must be applied");
 
         await world.Time.Delay(TimeSpan.FromSeconds(2));   // long enough for the node to send a hello with the active key
-        var look = await reload.RunAsync(apply: false, CancellationToken.None);
-        world.Check(look.Mistakes.Count == 0, "the configuration and key files must be valid");
-        var runs = await nodes[0].Host.QueryAsync(_ => (int)nodes[0].Ports.LastKeyId, CancellationToken.None);
-        var isSaid = look.Differences.All(difference => difference.What != "keys");
-        world.Check(runs == reload.Keys.Single(key => key.Active).Id, $"a successful reload must activate the keys that it reports, but node 1 encrypts with key {runs}");
-        world.Check(isSaid == (runs == ActiveOf(File.ReadAllText(Path.Combine(folder, KeyFileName)))), "the daemon must report a key difference exactly when it does not use the key file's active key");
-        var again = new HostedNode(ring, 2, 2, boot: 2, keys: [new ClusterKey(1, runs == 1, Key(1)), new ClusterKey(2, runs == 2, Key(2))]);
-        await world.SettleAsync(() => nodes[0].Members == 2 && again.Members == 2, "a view with both nodes, using the new keys");
-        await again.StopAsync();
+        var dryRun = await reload.RunAsync(apply: false, CancellationToken.None);
+        world.Check(dryRun.Mistakes.Count == 0, "the configuration and key files must be valid");
+        var keyIdInUse = await nodes[0].Host.QueryAsync(_ => (int)nodes[0].Transport.LastKeyId, CancellationToken.None);
+        var reportsKeysMatch = dryRun.Differences.All(difference => difference.What != "keys");
+        world.Check(keyIdInUse == reload.Keys.Single(key => key.Active).Id, $"a successful reload must activate the keys that it reports, but node 1 encrypts with key {keyIdInUse}");
+        world.Check(reportsKeysMatch == (keyIdInUse == ParseActiveKeyId(File.ReadAllText(Path.Combine(folder, KeyFileName)))), "the daemon must report a key difference exactly when it does not use the key file's active key");
+        var restartedNode = new HostedNode(network, 2, 2, incarnation: 2, keys: [new ClusterKey(1, keyIdInUse == 1, CreateKey(1)), new ClusterKey(2, keyIdInUse == 2, CreateKey(2))]);
+        await world.SettleAsync(() => nodes[0].MemberCount == 2 && restartedNode.MemberCount == 2, "a view with both nodes, using the new keys");
+        await restartedNode.StopAsync();
         await nodes[0].StopAsync();
 
-        Task Reload(string name, params string[] keys) => world.Spawn(name, async () =>
+        Task StartReload(string name, params string[] keys) => world.Spawn(name, async () =>
         {
             WriteKeys(folder, keys);
-            told.Add(await reload.RunAsync(apply: true, CancellationToken.None));
+            responses.Add(await reload.RunAsync(apply: true, CancellationToken.None));
         });
     }
 
-    private static ClusterConfiguration Write(string folder, params string[] keys)
+    private static ClusterConfiguration WriteConfiguration(string folder, params string[] keys)
     {
         var file = Path.Combine(folder, "m.yaml");
         File.WriteAllText(file, $"cluster: web\nkey_file: {KeyFileName}\ntiming: lan\nnodes:\n  - {{ name: n1, id: 1, links: [\"127.0.0.1:5405\"] }}\n  - {{ name: n2, id: 2, links: [\"127.0.0.2:5405\"] }}\n");
@@ -89,9 +89,9 @@ internal static class Reloads
         File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite);
     }
 
-    private static int ActiveOf(string text) => int.Parse(text.Split('\n').Single(line => line.Contains("active", StringComparison.Ordinal)).Split(' ')[0], CultureInfo.InvariantCulture);
+    private static int ParseActiveKeyId(string text) => int.Parse(text.Split('\n').Single(line => line.Contains("active", StringComparison.Ordinal)).Split(' ')[0], CultureInfo.InvariantCulture);
 
-    private static byte[] Key(byte of) => SHA256.HashData([of]);
+    private static byte[] CreateKey(byte keyId) => SHA256.HashData([keyId]);
 
-    private static string Secret(byte of) => Convert.ToBase64String(Key(of));
+    private static string CreateBase64Key(byte keyId) => Convert.ToBase64String(CreateKey(keyId));
 }

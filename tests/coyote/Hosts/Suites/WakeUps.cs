@@ -21,8 +21,8 @@ namespace Membership.Exploration.Hosts.Suites;
 internal static class WakeUps
 {
     // The search covers every interleaving with up to this many preemptions. Models with more contention use the lower bound.
-    private const int Preemptions = 3;
-    private const int PreemptionsOfMany = 2;
+    private const int DefaultPreemptions = 3;
+    private const int ReducedPreemptions = 2;
 
     /// <summary>Two threads raise a signal while a third thread arms it, checks its condition and waits.</summary>
     public static void Signal(IExploration exploration) => Run(exploration, world =>
@@ -52,13 +52,13 @@ internal static class WakeUps
     public static void Writer(IExploration exploration) => Run(exploration, world =>
     {
         const int Senders = 3;
-        var calls = new SingleWorkerGate(startsBusy: false);
-        int ready = 0, written = 0, writers = 0, gone = 0;
+        var writerGate = new SingleWorkerGate(startsBusy: false);
+        int ready = 0, written = 0, writers = 0, finishedSenders = 0;
         void Send()
         {
             Interlocked.Increment(ref ready);
-            if (calls.Signal()) Write();
-            if (Interlocked.Increment(ref gone) == Senders) world.Check(written == Senders, "all requests must have been written when the last sender finishes");
+            if (writerGate.Signal()) Write();
+            if (Interlocked.Increment(ref finishedSenders) == Senders) world.Check(written == Senders, "all requests must have been written when the last sender finishes");
         }
 
         void Write()
@@ -66,34 +66,34 @@ internal static class WakeUps
             long round;
             do
             {
-                round = calls.BeginRound();
+                round = writerGate.BeginRound();
                 world.Check(Interlocked.Increment(ref writers) == 1, "only one thread may write at a time");
                 written += Interlocked.Exchange(ref ready, 0);
                 Interlocked.Decrement(ref writers);
             }
-            while (!calls.TryEnd(round));
+            while (!writerGate.TryEnd(round));
         }
 
         return [.. Enumerable.Range(1, Senders).Select(sender => world.StartThread($"sender {sender}", Send))];
-    }, PreemptionsOfMany);
+    }, ReducedPreemptions);
 
     /// <summary>The ring thread appends records in batches, while a session refreshes its reader, reads and waits.</summary>
     public static void Reader(IExploration exploration) => Run(exploration, world =>
     {
         const int Batches = 3;   // one more batch must follow the batch that could be read twice
         var log = new GroupLog(256 * 1024);
-        var hub = new GroupEventRouter(new NodeId(1), log);
+        var router = new GroupEventRouter(new NodeId(1), log);
         var reader = new GroupReader(log, new BatchSignal());
-        hub.Watch(reader, "g");
-        hub.Watch(new GroupReader(log, new BatchSignal()), "other");
+        router.Watch(reader, "g");
+        router.Watch(new GroupReader(log, new BatchSignal()), "other");
         Fiber session = null!;   // assigned below, before the thread runs
         var writer = world.StartThread("ring", () =>
         {
             for (var batch = 1; batch <= Batches; batch++)
             {
-                hub.OnMessage(Delivery("other", (ulong)batch), [], 0);
-                hub.OnMessage(Delivery("g", (ulong)batch), [], 0);
-                hub.OnBatchEnd();
+                router.OnMessage(CreateDelivery("other", (ulong)batch), [], 0);
+                router.OnMessage(CreateDelivery("g", (ulong)batch), [], 0);
+                router.OnBatchEnd();
             }
         });
         session = world.StartThread("session", () =>
@@ -108,36 +108,36 @@ internal static class WakeUps
             }
         });
         return [writer, session];
-    }, PreemptionsOfMany);
+    }, ReducedPreemptions);
 
     /// <summary>A watch is disconnected and a new watch resumes from its position, while the ring thread appends records. The ring thread also handles commands in the middle of a batch.</summary>
     public static void Resume(IExploration exploration) => Run(exploration, world =>
     {
         const int Batches = 3;
         var log = new GroupLog(256 * 1024);
-        var hub = new GroupEventRouter(new NodeId(1), log);
+        var router = new GroupEventRouter(new NodeId(1), log);
         var (reader, other) = (new GroupReader(log, new BatchSignal()), new GroupReader(log, new BatchSignal()));
-        var watch = hub.Watch(reader, "g");
-        hub.Watch(other, "other");
-        var (answered, cutAt) = (new BatchSignal(), 0L);
+        var watch = router.Watch(reader, "g");
+        router.Watch(other, "other");
+        var (answered, disconnectPosition) = (new BatchSignal(), 0L);
         GroupReader? resumed = null;
         Fiber ring = null!, client = null!;   // assigned below, before the threads run
-        var isKept = false;
-        void Command()
+        var isRetained = false;
+        void HandleCommand()
         {
-            var position = Volatile.Read(ref cutAt);
+            var position = Volatile.Read(ref disconnectPosition);
             if (position == 0 || resumed is not null) return;
-            if (!isKept)   // the first command disconnects the watch; the second resumes it
+            if (!isRetained)   // the first command disconnects the watch; the second resumes it
             {
-                world.Check(hub.Retain("g"), "retaining a watched group must succeed");
-                hub.Unwatch(watch);
-                isKept = true;
+                world.Check(router.Retain("g"), "retaining a watched group must succeed");
+                router.Unwatch(watch);
+                isRetained = true;
                 return;
             }
-            var again = new GroupReader(log, new BatchSignal());
-            world.Check(hub.WatchAfter(again, "g", position) is not null, "a watch of a retained group must be resumable from the position of the disconnect");
-            hub.Release("g");
-            Volatile.Write(ref resumed, again);
+            var resumedReader = new GroupReader(log, new BatchSignal());
+            world.Check(router.WatchAfter(resumedReader, "g", position) is not null, "a watch of a retained group must be resumable from the position of the disconnect");
+            router.Release("g");
+            Volatile.Write(ref resumed, resumedReader);
             answered.Raise();
         }
 
@@ -145,15 +145,15 @@ internal static class WakeUps
         {
             for (var batch = 1; batch <= Batches; batch++)
             {
-                hub.OnMessage(Delivery("other", (ulong)batch), [], 0);
-                Command();
-                hub.OnMessage(Delivery("g", (ulong)batch), [], 0);
-                Command();
-                hub.OnBatchEnd();
+                router.OnMessage(CreateDelivery("other", (ulong)batch), [], 0);
+                HandleCommand();
+                router.OnMessage(CreateDelivery("g", (ulong)batch), [], 0);
+                HandleCommand();
+                router.OnBatchEnd();
             }
-            ring.Wait(() => cutAt > 0, static () => long.MaxValue);
-            Command();
-            Command();
+            ring.Wait(() => disconnectPosition > 0, static () => long.MaxValue);
+            HandleCommand();
+            HandleCommand();
         });
         client = world.StartThread("client", () =>
         {
@@ -170,29 +170,29 @@ internal static class WakeUps
                     continue;
                 }
                 if (from != reader) continue;
-                var told = answered.Arm();
-                Volatile.Write(ref cutAt, reader.Position);
-                client.Await(told);
+                var resumeSignalled = answered.Arm();
+                Volatile.Write(ref disconnectPosition, reader.Position);
+                client.Await(resumeSignalled);
                 from = Volatile.Read(ref resumed)!;   // not null, because the ring thread has just signalled the resume
             }
         });
         return [ring, client];
-    }, PreemptionsOfMany);
+    }, ReducedPreemptions);
 
     /// <summary>Two streams enter and leave a stream limiter while another thread closes it.</summary>
     public static void Gate(IExploration exploration) => Run(exploration, world =>
     {
-        var gate = new StreamLimiter(2, "tests are run by");
-        var isEmptied = false;
+        var limiter = new StreamLimiter(2, "tests are run by");
+        var isDrained = false;
         Fiber closer = null!;   // assigned below, before the thread runs
         void Stream()
         {
             try
             {
-                using var open = gate.Enter();
-                world.Check(!isEmptied, "no stream may be open after the limiter has reported that all streams have ended");
-                world.Point();
-                world.Check(!isEmptied, "no stream may be open after the limiter has reported that all streams have ended");
+                using var open = limiter.Enter();
+                world.Check(!isDrained, "no stream may be open after the limiter has reported that all streams have ended");
+                world.OnPreemptionPoint();
+                world.Check(!isDrained, "no stream may be open after the limiter has reported that all streams have ended");
             }
             catch (RpcException)
             {
@@ -202,8 +202,8 @@ internal static class WakeUps
 
         closer = world.StartThread("closer", () =>
         {
-            closer.Await(gate.CloseAsync("closed"));
-            isEmptied = true;
+            closer.Await(limiter.CloseAsync("closed"));
+            isDrained = true;
         });
         return [closer, world.StartThread("stream", Stream), world.StartThread("another stream", Stream)];
     });
@@ -240,12 +240,12 @@ internal static class WakeUps
             }),
             world.StartThread("asker", () =>
             {
-                mailbox.Commands.Writer.TryWrite(new Nothing());
+                mailbox.Commands.Writer.TryWrite(new NoOpCommand());
                 mailbox.Wake();
             }),
             world.StartThread("leaver", mailbox.Leave),
         ];
-    }, PreemptionsOfMany);
+    }, ReducedPreemptions);
 
     /// <summary>A session's reading task reserves receipt slots and finishes, the ring thread fills in the results, and the writing task dequeues the receipts.</summary>
     public static void Receipts(IExploration exploration) => Run(exploration, world =>
@@ -254,12 +254,12 @@ internal static class WakeUps
         var table = new ReceiptTable(1000);
         var signal = new BatchSignal();
         var window = new ReceiptWindow(table, signal);
-        var taken = new Queue<ulong>();
+        var reservedSlots = new Queue<ulong>();
         var isComplete = false;
         Fiber ring = null!, writing = null!;   // assigned below, before the threads run
         var reading = world.StartThread("reading", () =>
         {
-            for (var message = 0; message < Messages; message++) taken.Enqueue(window.ReserveAsync(CancellationToken.None).AsTask().Result);   // completes synchronously, because the window has free slots
+            for (var message = 0; message < Messages; message++) reservedSlots.Enqueue(window.ReserveAsync(CancellationToken.None).AsTask().Result);   // completes synchronously, because the window has free slots
             window.Complete();
             isComplete = true;
         });
@@ -267,8 +267,8 @@ internal static class WakeUps
         {
             for (ulong answered = 0; answered < Messages; answered++)
             {
-                ring.Wait(() => taken.Count > 0 || isComplete, static () => long.MaxValue);
-                window.OnSubmitResult(taken.Dequeue(), new SendResult(GroupStatus.Accepted, answered + 1));
+                ring.Wait(() => reservedSlots.Count > 0 || isComplete, static () => long.MaxValue);
+                window.OnSubmitResult(reservedSlots.Dequeue(), new SendResult(GroupStatus.Accepted, answered + 1));
                 table.OnDelivered(new Delivery(RingId.None, new Seq(answered + 1), 0, new NodeId(1), 1, answered + 1, DeliveryLevel.Agreed, 0), 0);
                 table.OnBatchEnd();
             }
@@ -291,25 +291,25 @@ internal static class WakeUps
         return [reading, ring, writing];
     }, 1);
 
-    private static void Run(IExploration exploration, Func<World, Fiber[]> threads, int preemptions = Preemptions) => World.Run(
-        new World(exploration) { Preemptions = preemptions },
+    private static void Run(IExploration exploration, Func<World, Fiber[]> threads, int preemptions = DefaultPreemptions) => World.Run(
+        new World(exploration) { PreemptionBudget = preemptions },
         async world =>
         {
-            foreach (var thread in threads(world)) await thread.Ended;
+            foreach (var thread in threads(world)) await thread.Completion;
         });
 
-    private static GroupDelivery Delivery(string group, ulong counter) => new(
+    private static GroupDelivery CreateDelivery(string group, ulong counter) => new(
         string.Intern(group), new GroupMember(new NodeId(2), 1, 1), 1, ViewId.Regular(RingId.None), new Delivery(RingId.None, new Seq(counter), 0, new NodeId(2), 1, counter, DeliveryLevel.Agreed, 0));
 
     private static bool IsReadable(PollSet wake, int descriptor)
     {
         wake.Clear();
-        var place = wake.Add(descriptor, Libc.PollIn);
+        var pollIndex = wake.Add(descriptor, Libc.PollIn);
         wake.Wait(0);
-        return wake.GetReadyEvents(place) != 0;
+        return wake.GetReadyEvents(pollIndex) != 0;
     }
 
-    private sealed class Nothing : RingCommand
+    private sealed class NoOpCommand : RingCommand
     {
         public override void Run(RingLoop loop)
         {

@@ -7,7 +7,7 @@ public class DemoFolderTests
     private static readonly DemoAddresses Addresses = new(20_000);
 
     [Fact]
-    public async Task The_folder_and_the_key_are_for_this_user_only_and_go_away_with_it()
+    public async Task Demo_folder_and_key_are_owner_only_and_deleted_on_dispose()
     {
         string path;
         using (var folder = await DemoFolder.CreateAsync(5, Addresses, keep: false))
@@ -22,7 +22,7 @@ public class DemoFolderTests
     }
 
     [Fact]
-    public async Task What_a_killed_demo_left_is_removed_by_the_next_one_and_what_was_kept_is_not()
+    public async Task Next_demo_removes_the_folder_of_a_killed_demo_unless_it_is_marked_keep()
     {
         var leftOver = Path.Combine(Path.GetTempPath(), $"membership-demo.{int.MaxValue}.test{Environment.ProcessId}");
         var kept = leftOver + "kept";

@@ -7,13 +7,13 @@ public class DemoKeysTests
     private readonly DemoKeys _keys = new(nodes: 5);
 
     [Fact]
-    public void A_digit_kills_or_starts_that_node() => Assert.Equal(new DemoAction.ToggleNode(3), _keys.HandleKey('3'));
+    public void Digit_key_kills_or_starts_that_node() => Assert.Equal(new DemoAction.ToggleNode(3), _keys.HandleKey('3'));
 
     [Fact]
-    public void M_moves_the_service() => Assert.Equal(new DemoAction.Move(), _keys.HandleKey('m'));
+    public void Key_m_moves_the_service() => Assert.Equal(new DemoAction.Move(), _keys.HandleKey('m'));
 
     [Fact]
-    public void F_and_a_digit_freeze_that_node_and_the_next_digit_kills_again()
+    public void Key_f_turns_only_the_next_digit_into_a_freeze()
     {
         Assert.Null(_keys.HandleKey('f'));
         Assert.Equal(new DemoAction.Freeze(2), _keys.HandleKey('2'));
@@ -24,5 +24,5 @@ public class DemoKeysTests
     [InlineData('0')]
     [InlineData('6')]
     [InlineData('x')]
-    public void A_key_without_meaning_does_nothing(char key) => Assert.Null(_keys.HandleKey(key));
+    public void Unassigned_key_does_nothing(char key) => Assert.Null(_keys.HandleKey(key));
 }

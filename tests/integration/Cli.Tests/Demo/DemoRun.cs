@@ -8,8 +8,8 @@ namespace Membership.Cli.Tests.Demo;
 /// <summary>Runs the real <c>mbr demo</c> in a child process and collects its output.</summary>
 internal sealed partial class DemoRun : IAsyncDisposable
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(4);
-    private static readonly TimeSpan PollPace = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(4);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
     private readonly Process _process;
     private readonly ConcurrentQueue<string> _lines = new();
     private readonly Task _reading;
@@ -29,7 +29,7 @@ internal sealed partial class DemoRun : IAsyncDisposable
     public string Folder => FolderName().Match(Output).Groups["path"].Value;
 
     /// <summary>The process IDs of all daemons that the demo has started.</summary>
-    public IReadOnlyList<int> Daemons =>
+    public IReadOnlyList<int> DaemonProcessIds =>
         [.. DaemonStarted().Matches(Output).Select(found => int.Parse(found.Groups["id"].Value, CultureInfo.InvariantCulture))];
 
     public static DemoRun Start(params string[] arguments)
@@ -45,13 +45,13 @@ internal sealed partial class DemoRun : IAsyncDisposable
     }
 
     /// <summary>Waits until the demo's output satisfies a condition. Throws on timeout or if the demo exits first.</summary>
-    public async Task UntilAsync(Func<DemoRun, bool> condition, string what)
+    public async Task WaitUntilAsync(Func<DemoRun, bool> condition, string description)
     {
-        var began = Stopwatch.GetTimestamp();
+        var startedAt = Stopwatch.GetTimestamp();
         while (!condition(this))
         {
-            if (Stopwatch.GetElapsedTime(began) > Limit || (_process.HasExited && _reading.IsCompleted)) throw new TimeoutException($"expected {what}, but the demo's output was:\n{Output}");
-            await Task.Delay(PollPace);
+            if (Stopwatch.GetElapsedTime(startedAt) > WaitTimeout || (_process.HasExited && _reading.IsCompleted)) throw new TimeoutException($"expected {description}, but the demo's output was:\n{Output}");
+            await Task.Delay(PollInterval);
         }
     }
 
@@ -63,9 +63,9 @@ internal sealed partial class DemoRun : IAsyncDisposable
     }
 
     /// <summary>Waits for the demo to exit and returns its exit code.</summary>
-    public async Task<int> EndAsync()
+    public async Task<int> WaitForExitAsync()
     {
-        await _process.WaitForExitAsync().WaitAsync(Limit);
+        await _process.WaitForExitAsync().WaitAsync(WaitTimeout);
         await _reading;
         return _process.ExitCode;
     }
@@ -77,14 +77,14 @@ internal sealed partial class DemoRun : IAsyncDisposable
         {
             return File.ReadAllText($"/proc/{daemon}/cmdline").Contains(Folder, StringComparison.Ordinal);
         }
-        catch (Exception gone) when (gone is IOException or UnauthorizedAccessException)
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
             return false;
         }
     }
 
     /// <summary>Lists the processes whose command line or environment contains the demo's folder, including processes started by keepers.</summary>
-    public IReadOnlyList<string> Processes()
+    public IReadOnlyList<string> ListProcesses()
     {
         var found = new List<string>();
         foreach (var process in Directory.EnumerateDirectories("/proc").Where(path => char.IsAsciiDigit(Path.GetFileName(path)[0])))
@@ -94,7 +94,7 @@ internal sealed partial class DemoRun : IAsyncDisposable
                 var line = File.ReadAllText($"{process}/cmdline").Replace('\0', ' ');
                 if (line.Contains(Folder, StringComparison.Ordinal) || File.ReadAllText($"{process}/environ").Contains(Folder, StringComparison.Ordinal)) found.Add($"{Path.GetFileName(process)} {line}");
             }
-            catch (Exception gone) when (gone is IOException or UnauthorizedAccessException)
+            catch (Exception error) when (error is IOException or UnauthorizedAccessException)
             {
                 // The process has exited or belongs to another user.
             }
@@ -104,13 +104,13 @@ internal sealed partial class DemoRun : IAsyncDisposable
     }
 
     /// <summary>Waits until all daemons of the demo have exited.</summary>
-    public async Task UntilGoneAsync()
+    public async Task WaitForDaemonsToExitAsync()
     {
-        var began = Stopwatch.GetTimestamp();
-        while (Daemons.Any(IsAlive))
+        var startedAt = Stopwatch.GetTimestamp();
+        while (DaemonProcessIds.Any(IsAlive))
         {
-            if (Stopwatch.GetElapsedTime(began) > Limit) throw new TimeoutException($"daemons are still running; the demo's output was:\n{Output}");
-            await Task.Delay(PollPace);
+            if (Stopwatch.GetElapsedTime(startedAt) > WaitTimeout) throw new TimeoutException($"daemons are still running; the demo's output was:\n{Output}");
+            await Task.Delay(PollInterval);
         }
     }
 

@@ -10,53 +10,53 @@ public class DemoRunTests
     ];
 
     [Fact]
-    public async Task The_tour_sees_everything_it_promises_and_leaves_nothing_behind()
+    public async Task Tour_passes_every_step_and_leaves_no_daemons_or_files()
     {
         await using var demo = DemoRun.Start("--script", "tour");
 
-        var code = await demo.EndAsync();
+        var code = await demo.WaitForExitAsync();
 
         Assert.True(code == 0, demo.Output);
         Assert.All(Steps, step => Assert.Contains($"PASS {step}", demo.Output, StringComparison.Ordinal));
-        Assert.Equal(6, demo.Daemons.Count); // five daemons plus the restart of n5
-        Assert.DoesNotContain(demo.Daemons, demo.IsAlive);
+        Assert.Equal(6, demo.DaemonProcessIds.Count); // five daemons plus the restart of n5
+        Assert.DoesNotContain(demo.DaemonProcessIds, demo.IsAlive);
         Assert.False(Directory.Exists(demo.Folder));
     }
 
     [Fact]
-    public Task Ctrl_C_ends_the_demo_and_all_it_started() => A_signal_ends_the_demo_and_all_it_started("INT");
+    public Task Ctrl_C_stops_the_demo_and_all_its_processes() => Signal_stops_the_demo_and_all_its_processes("INT");
 
     [Theory]
     [Trait("Depth", "system")]
     [InlineData("TERM")]
     [InlineData("HUP")]
-    public async Task A_signal_ends_the_demo_and_all_it_started(string signal)
+    public async Task Signal_stops_the_demo_and_all_its_processes(string signal)
     {
         await using var demo = DemoRun.Start("--nodes", "3");
-        await demo.UntilAsync(run => run.Output.Contains("identical on 3 nodes", StringComparison.Ordinal), "an identical message order on three nodes");
+        await demo.WaitUntilAsync(run => run.Output.Contains("identical on 3 nodes", StringComparison.Ordinal), "an identical message order on three nodes");
 
         await demo.SignalAsync(signal);
-        await demo.EndAsync();
+        await demo.WaitForExitAsync();
 
-        Assert.Equal(3, demo.Daemons.Count);
-        Assert.Empty(demo.Processes());
+        Assert.Equal(3, demo.DaemonProcessIds.Count);
+        Assert.Empty(demo.ListProcesses());
         Assert.False(Directory.Exists(demo.Folder));
     }
 
     [Fact]
-    public async Task Daemons_do_not_outlive_a_killed_demo_and_the_next_one_sweeps_its_folder()
+    public async Task Daemons_exit_with_a_killed_demo_and_the_next_demo_removes_its_folder()
     {
         await using var demo = DemoRun.Start("--nodes", "2");
-        await demo.UntilAsync(run => run.Output.Contains("identical on 2 nodes", StringComparison.Ordinal), "an identical message order on two nodes");
+        await demo.WaitUntilAsync(run => run.Output.Contains("identical on 2 nodes", StringComparison.Ordinal), "an identical message order on two nodes");
 
         await demo.SignalAsync("KILL");
-        await demo.EndAsync();
-        await demo.UntilGoneAsync();
+        await demo.WaitForExitAsync();
+        await demo.WaitForDaemonsToExitAsync();
         Assert.True(Directory.Exists(demo.Folder));
         await using var next = DemoRun.Start("--nodes", "1");
-        await next.UntilAsync(run => run.Folder.Length > 0, "the next demo's folder");
+        await next.WaitUntilAsync(run => run.Folder.Length > 0, "the next demo's folder");
 
         Assert.False(Directory.Exists(demo.Folder));
-        Assert.Empty(demo.Processes());
+        Assert.Empty(demo.ListProcesses());
     }
 }

@@ -7,20 +7,20 @@ namespace Membership.Cli.Tests.Demo;
 
 public class DemoScreenTests
 {
-    private readonly DemoClusterState _picture = new(2, TimeProvider.System);
+    private readonly DemoClusterState _cluster = new(2, TimeProvider.System);
 
     [Fact]
-    public void The_screen_shows_nodes_views_and_the_proof_of_one_order()
+    public void Screen_shows_nodes_views_and_the_message_order_check()
     {
         for (var node = 1; node <= 2; node++)
         {
-            _picture.Apply(new DemoEvent.Started(node, 4710 + node));
-            _picture.Apply(new DemoEvent.StreamOpened(node));
-            _picture.Apply(Piece(node, new RingEvent { View = View() }));
-            _picture.Apply(Piece(node, new RingEvent { Message = new RingMessage { Seq = 9, Sender = 1, Counter = 5 } }));
+            _cluster.Apply(new DemoEvent.Started(node, 4710 + node));
+            _cluster.Apply(new DemoEvent.StreamOpened(node));
+            _cluster.Apply(StreamEvent(node, new RingEvent { View = View() }));
+            _cluster.Apply(StreamEvent(node, new RingEvent { Message = new RingMessage { Seq = 9, Sender = 1, Counter = 5 } }));
         }
 
-        var screen = DemoScreen.Draw(_picture, Terminal.Plain, "/tmp/x").ToString();
+        var screen = DemoScreen.Draw(_cluster, Terminal.Plain, "/tmp/x").ToString();
 
         Assert.Contains("4711", screen, StringComparison.Ordinal);
         Assert.Contains("n1 n2", screen, StringComparison.Ordinal);
@@ -31,18 +31,18 @@ public class DemoScreenTests
     [InlineData(80, 24)]
     [InlineData(60, 20)]
     [InlineData(120, 50)]
-    public void Title_column_names_all_nodes_and_the_keys_are_in_sight_on_any_terminal(int width, int height)
+    public void Title_headings_all_nodes_and_key_help_fit_on_each_terminal_size(int width, int height)
     {
-        var picture = new DemoClusterState(5, TimeProvider.System, new IPEndPoint(IPAddress.Loopback, 20_000));
+        var cluster = new DemoClusterState(5, TimeProvider.System, new IPEndPoint(IPAddress.Loopback, 20_000));
         for (var node = 1; node <= 5; node++)
         {
-            picture.Apply(new DemoEvent.Started(node, 4710 + node));
-            picture.Apply(new DemoEvent.StreamOpened(node));
-            picture.Apply(Piece(node, new RingEvent { View = View() }));
+            cluster.Apply(new DemoEvent.Started(node, 4710 + node));
+            cluster.Apply(new DemoEvent.StreamOpened(node));
+            cluster.Apply(StreamEvent(node, new RingEvent { View = View() }));
         }
-        picture.Apply(new DemoEvent.Resources(2, Table(place: 9, owner: 2)));
+        cluster.Apply(new DemoEvent.Resources(2, Table(position: 9, owner: 2)));
 
-        var lines = DemoScreen.Draw(picture, Terminal.Plain with { Width = width, Height = height - 1 }, "/tmp/membership-demo.12345.9f3c51d0").ToString().Split('\n', StringSplitOptions.None)[..^1];
+        var lines = DemoScreen.Draw(cluster, Terminal.Plain with { Width = width, Height = height - 1 }, "/tmp/membership-demo.12345.9f3c51d0").ToString().Split('\n', StringSplitOptions.None)[..^1];
 
         Assert.True(lines.Length < height, $"{lines.Length} lines");
         Assert.All(lines, line => Assert.True(line.Length <= width, line));
@@ -53,30 +53,30 @@ public class DemoScreenTests
     }
 
     [Fact]
-    public void The_screen_shows_the_service_as_the_node_knows_it_that_knows_most()
+    public void Screen_shows_the_service_from_the_newest_resource_table()
     {
-        var picture = new DemoClusterState(2, TimeProvider.System, new IPEndPoint(IPAddress.Loopback, 20_000));
-        picture.Apply(new DemoEvent.Resources(2, Table(place: 9, owner: 2)));
-        picture.Apply(new DemoEvent.Resources(1, Table(place: 5, owner: 1))); // n1 was frozen, so its table is stale.
+        var cluster = new DemoClusterState(2, TimeProvider.System, new IPEndPoint(IPAddress.Loopback, 20_000));
+        cluster.Apply(new DemoEvent.Resources(2, Table(position: 9, owner: 2)));
+        cluster.Apply(new DemoEvent.Resources(1, Table(position: 5, owner: 1))); // n1 was frozen, so its table is stale.
 
-        var screen = DemoScreen.Draw(picture, Terminal.Plain, "/tmp/x").ToString();
+        var screen = DemoScreen.Draw(cluster, Terminal.Plain, "/tmp/x").ToString();
 
         Assert.Contains("http://127.0.0.1:20000 is served by resource web: running on n2", screen, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void A_daemon_that_ends_by_itself_is_told_apart_from_one_that_was_ended()
+    public void Only_unrequested_daemon_exits_are_reported_as_unexpected()
     {
-        _picture.Apply(new DemoEvent.Exited(1, 137, Expected: true));
-        _picture.Apply(new DemoEvent.Exited(2, 70, Expected: false));
+        _cluster.Apply(new DemoEvent.Exited(1, 137, Expected: true));
+        _cluster.Apply(new DemoEvent.Exited(2, 70, Expected: false));
 
-        Assert.Equal(["n2 exited unexpectedly with exit code 70"], _picture.UnexpectedExits);
+        Assert.Equal(["n2 exited unexpectedly with exit code 70"], _cluster.UnexpectedExits);
     }
 
-    private static DemoEvent.Stream Piece(int node, RingEvent item) => new(node, [item]);
+    private static DemoEvent.Stream StreamEvent(int node, RingEvent item) => new(node, [item]);
 
-    private static ResourceTable Table(ulong place, uint owner) =>
-        new() { Quorate = true, Era = 1, Place = place, Resources = { new ResourceStatus { Name = "web", State = ResourceState.Running, Owner = owner } } };
+    private static ResourceTable Table(ulong position, uint owner) =>
+        new() { Quorate = true, Era = 1, Place = position, Resources = { new ResourceStatus { Name = "web", State = ResourceState.Running, Owner = owner } } };
 
     private static View View() => new()
     {

@@ -3,11 +3,11 @@ using System.Buffers.Binary;
 namespace Membership.Cli.Tests.Demo;
 
 /// <summary>Runs the demo script <c>failover</c> with real daemons, keepers and the demo service. The tests do not need root.</summary>
-[Collection(AloneCollection.Name)]
+[Collection(NonParallelCollection.Name)]
 public class FailoverScriptTests
 {
-    private const string LeaseOfKeeper = "keeper/lease";
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(5);
+    private const string KeeperLeasePath = "keeper/lease";
+    private static readonly TimeSpan WriteInterval = TimeSpan.FromMilliseconds(5);
 
     private static readonly string[] Steps =
     [
@@ -16,50 +16,50 @@ public class FailoverScriptTests
     ];
 
     [Fact]
-    public async Task The_service_goes_on_through_all_that_happens_and_nothing_is_left_behind()
+    public async Task Service_survives_every_fault_and_the_demo_leaves_no_processes_or_files()
     {
         await using var demo = DemoRun.Start("--script", "failover");
 
-        var code = await demo.EndAsync();
+        var code = await demo.WaitForExitAsync();
 
         Assert.True(code == 0, demo.Output);
         Assert.All(Steps, step => Assert.Contains($"PASS {step} (longest downtime ", demo.Output, StringComparison.Ordinal));
-        Assert.Empty(demo.Processes());
+        Assert.Empty(demo.ListProcesses());
         Assert.False(Directory.Exists(demo.Folder));
     }
 
     [Fact]
     [Trait("Depth", "system")]
-    public async Task Where_a_lease_never_ends_the_second_owner_is_heard_and_the_script_fails()
+    public async Task Script_detects_split_brain_if_a_lease_never_expires()
     {
         await using var demo = DemoRun.Start("--script", "failover");
-        await demo.UntilAsync(run => run.Folder.Length > 0, "the demo's folder");
+        await demo.WaitUntilAsync(run => run.Folder.Length > 0, "the demo's folder");
         using var ended = new CancellationTokenSource();
         var extending = ExtendLeasesAsync(demo.Folder, ended.Token);
 
-        var code = await demo.EndAsync();
+        var code = await demo.WaitForExitAsync();
         await ended.CancelAsync();
         await extending;
 
         Assert.True(code == 1, demo.Output);
         Assert.Contains("FAIL kill the active node's daemon: split brain: two nodes served requests at the same time", demo.Output, StringComparison.Ordinal);
-        Assert.Empty(demo.Processes());
+        Assert.Empty(demo.ListProcesses());
     }
 
     // Writes an expiry that never passes into each keeper's lease page. A running daemon overwrites it on every token rotation, so it takes effect only when the daemon stops doing so.
     private static async Task ExtendLeasesAsync(string folder, CancellationToken cancellationToken)
     {
-        var never = new byte[sizeof(long)];
-        BinaryPrimitives.WriteInt64LittleEndian(never, long.MaxValue / 2);
+        var infiniteExpiry = new byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64LittleEndian(infiniteExpiry, long.MaxValue / 2);
         while (!cancellationToken.IsCancellationRequested)
         {
             for (var node = 1; node <= 3; node++)
             {
-                var path = Path.Combine(folder, $"n{node}.state", LeaseOfKeeper);
+                var path = Path.Combine(folder, $"n{node}.state", KeeperLeasePath);
                 try
                 {
                     using var page = File.OpenHandle(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
-                    RandomAccess.Write(page, never, 0);
+                    RandomAccess.Write(page, infiniteExpiry, 0);
                 }
                 catch (IOException)
                 {
@@ -67,7 +67,7 @@ public class FailoverScriptTests
                 }
             }
 
-            await Task.Delay(Pace, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // Cancellation means that the demo has exited.
+            await Task.Delay(WriteInterval, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // Cancellation means that the demo has exited.
         }
     }
 }

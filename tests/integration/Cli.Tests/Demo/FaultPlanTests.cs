@@ -6,23 +6,23 @@ namespace Membership.Cli.Tests.Demo;
 public class FaultPlanTests
 {
     [Fact]
-    public void A_split_cuts_every_pair_across_it_on_both_sides_and_no_other()
+    public void Partition_blocks_exactly_the_node_pairs_that_cross_it()
     {
         var plan = FaultPlan.None with { Minority = [4, 5] };
 
-        var cuts = Enumerable.Range(1, 5).SelectMany(node => plan.GetRulesForNode(node, 5).Select(fault => (node, peer: (int)fault.Peer, fault.Direction, fault.Loss)));
+        var rules = Enumerable.Range(1, 5).SelectMany(node => plan.GetRulesForNode(node, 5).Select(fault => (node, peer: (int)fault.Peer, fault.Direction, fault.Loss)));
 
         Assert.Equal(
             [
                 (1, 4), (1, 5), (2, 4), (2, 5), (3, 4), (3, 5),
                 (4, 1), (4, 2), (4, 3), (5, 1), (5, 2), (5, 3),
             ],
-            cuts.Select(cut => (cut.node, cut.peer)));
-        Assert.All(cuts, cut => Assert.Equal((Direction.Unspecified, 1.0), (cut.Direction, cut.Loss)));
+            rules.Select(rule => (rule.node, rule.peer)));
+        Assert.All(rules, rule => Assert.Equal((Direction.Unspecified, 1.0), (rule.Direction, rule.Loss)));
     }
 
     [Fact]
-    public void A_one_way_cut_is_a_rule_of_the_deaf_node_alone()
+    public void One_way_link_failure_adds_a_rule_only_on_the_receiving_node()
     {
         var plan = FaultPlan.None with { OneWay = (1, 2) };
 
@@ -33,7 +33,7 @@ public class FaultPlanTests
     }
 
     [Fact]
-    public void Loss_is_counted_once_per_datagram()
+    public void Packet_loss_applies_only_to_incoming_packets()
     {
         var plan = FaultPlan.None with { Loss = 0.2 };
 
@@ -48,7 +48,7 @@ public class FaultPlanTests
     [InlineData(3, 1)]
     [InlineData(5, 2)]
     [InlineData(9, 4)]
-    public void The_smaller_side_of_a_split_has_no_majority(int nodes, int expected)
+    public void Minority_partition_has_fewer_than_half_of_the_nodes(int nodes, int expected)
     {
         var minority = DemoDriver.GetMinorityNodes(nodes);
 

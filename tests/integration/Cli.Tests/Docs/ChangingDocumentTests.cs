@@ -9,25 +9,25 @@ public sealed class ChangingDocumentTests
 
     [Fact]
     [Trait("Depth", "system")]
-    public async Task A_cluster_changes_as_written_and_one_side_at_most_may_act()
+    public async Task Documented_cluster_changes_work_and_never_cause_split_brain()
     {
-        using (var anywhere = new DocumentMachines(["builder"])) await anywhere.RunAsync(new DocumentCommand(0, ["builder"], "./mbr version", [0]));
+        using (var buildHost = new DocumentMachines(["builder"])) await buildHost.RunAsync(new DocumentCommand(0, ["builder"], "./mbr version", [0]));
 
-        var done = await Task.WhenAll(GrowAndShrinkAsync(), LoseAndRecoverAsync(), ReplaceWitnessAndMachinesAsync());
+        var completedSections = await Task.WhenAll(GrowAndShrinkAsync(), LoseAndRecoverAsync(), ReplaceWitnessAndNodesAsync());
 
-        Assert.Equal(Sections.Select(static section => section.Key).Order(), done.SelectMany(static titles => titles).Order());
+        Assert.Equal(Sections.Select(static section => section.Key).Order(), completedSections.SelectMany(static titles => titles).Order());
     }
 
     private static async Task<IReadOnlyList<string>> GrowAndShrinkAsync()
     {
         using var cluster = new DocumentCluster(Sections, ["n1", "n2", "n3", "n4", "n5"]);
         cluster.Configure(["n1"], Majority);
-        await cluster.TypeAsync("n1", "systemctl enable --now membershipd");
+        await cluster.RunCommandAsync("n1", "systemctl enable --now membershipd");
 
-        await cluster.DoAsync("Grow from one node to three");
-        await cluster.DoAsync("Grow from three nodes to five");
-        await cluster.DoAsync("Shrink from five nodes to three");
-        return cluster.Done;
+        await cluster.RunSectionAsync("Grow from one node to three");
+        await cluster.RunSectionAsync("Grow from three nodes to five");
+        await cluster.RunSectionAsync("Shrink from five nodes to three");
+        return cluster.CompletedSections;
     }
 
     private static async Task<IReadOnlyList<string>> LoseAndRecoverAsync()
@@ -36,18 +36,18 @@ public sealed class ChangingDocumentTests
         using var cluster = new DocumentCluster(Sections, nodes);
         cluster.Configure(nodes, Majority);
 
-        await cluster.DoAsync("First start with a node missing");
-        cluster.Lose(["n2"], withDisk: false);
-        cluster.Lose(["n3"]);
-        await cluster.DoAsync("Reinstall a node while another is down");
-        cluster.Lose(nodes);
-        await cluster.DoAsync("Recover after all state directories are lost");
-        cluster.Lose(["n2", "n3"]);
-        await cluster.DoAsync("Recover after losing a majority of nodes");
-        return cluster.Done;
+        await cluster.RunSectionAsync("First start with a node missing");
+        cluster.Crash(["n2"], loseState: false);
+        cluster.Crash(["n3"]);
+        await cluster.RunSectionAsync("Reinstall a node while another is down");
+        cluster.Crash(nodes);
+        await cluster.RunSectionAsync("Recover after all state directories are lost");
+        cluster.Crash(["n2", "n3"]);
+        await cluster.RunSectionAsync("Recover after losing a majority of nodes");
+        return cluster.CompletedSections;
     }
 
-    private static async Task<IReadOnlyList<string>> ReplaceWitnessAndMachinesAsync()
+    private static async Task<IReadOnlyList<string>> ReplaceWitnessAndNodesAsync()
     {
         using var cluster = new DocumentCluster(Sections, ["n1", "n2", "n3", "witness"]);
         cluster.Configure(["n1", "n2"], """
@@ -67,22 +67,22 @@ public sealed class ChangingDocumentTests
             clusters: any
 
             """);
-        await cluster.TypeAsync("witness", "mbr ca init --dir /etc/membership");
-        await cluster.TypeAsync("witness", "mbr ca issue witness --node --san 10.0.0.201 --dir /etc/membership");
-        await cluster.TypeAsync("witness", "systemctl enable --now membership-witness");
+        await cluster.RunCommandAsync("witness", "mbr ca init --dir /etc/membership");
+        await cluster.RunCommandAsync("witness", "mbr ca issue witness --node --san 10.0.0.201 --dir /etc/membership");
+        await cluster.RunCommandAsync("witness", "systemctl enable --now membership-witness");
         foreach (var node in (string[])["n1", "n2"])
         {
-            await cluster.TypeAsync("witness", $"mbr ca issue {node} --san membership://web/node/{node} --dir /etc/membership");
-            await cluster.TypeAsync("witness", $"cd /etc/membership; for end in pem key; do scp -p {node}.$end {node}:/etc/membership/node.$end; done; scp ca.pem {node}:/etc/membership/");
-            await cluster.TypeAsync(node, "systemctl enable --now membershipd");
+            await cluster.RunCommandAsync("witness", $"mbr ca issue {node} --san membership://web/node/{node} --dir /etc/membership");
+            await cluster.RunCommandAsync("witness", $"cd /etc/membership; for end in pem key; do scp -p {node}.$end {node}:/etc/membership/node.$end; done; scp ca.pem {node}:/etc/membership/");
+            await cluster.RunCommandAsync(node, "systemctl enable --now membershipd");
         }
-        await cluster.TypeAsync("n2", "mbr check quorum");
+        await cluster.RunCommandAsync("n2", "mbr check quorum");
 
-        await cluster.DoAsync("Replace the witness with a third node");
-        await cluster.DoAsync("Change a node's address");
-        cluster.Lose(["n3"]);
-        await cluster.DoAsync("Remove a permanently failed node");
-        await cluster.DoAsync("Troubleshooting a pending change");
-        return cluster.Done;
+        await cluster.RunSectionAsync("Replace the witness with a third node");
+        await cluster.RunSectionAsync("Change a node's address");
+        cluster.Crash(["n3"]);
+        await cluster.RunSectionAsync("Remove a permanently failed node");
+        await cluster.RunSectionAsync("Troubleshooting a pending change");
+        return cluster.CompletedSections;
     }
 }

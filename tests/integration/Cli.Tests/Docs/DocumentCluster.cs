@@ -6,14 +6,14 @@ namespace Membership.Cli.Tests.Docs;
 internal sealed class DocumentCluster : IDisposable
 {
     private readonly ILookup<string, DocumentCommand> _sections;
-    private readonly List<string> _done = [];
-    private bool _mayAct;
+    private readonly List<string> _completedSections = [];
+    private bool _hasQuorum;
 
     /// <summary>Installs the programs on the simulated hosts, without configuring them.</summary>
     public DocumentCluster(ILookup<string, DocumentCommand> sections, IReadOnlyList<string> machines)
     {
         _sections = sections;
-        Machines = new DocumentMachines(machines, "10.0.0.") { AsksWithoutProgram = true };
+        Machines = new DocumentMachines(machines, "10.0.0.") { RunsMbrInProcess = true };
         foreach (var machine in machines) Machines.Install(machine, machine == "witness" ? "membership-witness.service" : "membershipd.service");
     }
 
@@ -21,7 +21,7 @@ internal sealed class DocumentCluster : IDisposable
     public DocumentMachines Machines { get; }
 
     /// <summary>The titles of the sections that have been run.</summary>
-    public IReadOnlyList<string> Done => _done;
+    public IReadOnlyList<string> CompletedSections => _completedSections;
 
     /// <summary>Writes the same configuration and key to the given hosts, and lists them as the initial nodes.</summary>
     /// <remarks>The timing is <c>lan</c> because several clusters share one busy host. Shorter timeouts would mistake its stalls for node failures.</remarks>
@@ -38,26 +38,26 @@ internal sealed class DocumentCluster : IDisposable
     }
 
     /// <summary>Runs a command that is not part of the manual and expects exit code 0.</summary>
-    public Task TypeAsync(string machine, string text) => Machines.RunAsync(new DocumentCommand(0, [machine], text, [0]));
+    public Task RunCommandAsync(string machine, string text) => Machines.RunAsync(new DocumentCommand(0, [machine], text, [0]));
 
     /// <summary>Runs all commands of a section and checks quorum after each one.</summary>
-    public async Task DoAsync(string title)
+    public async Task RunSectionAsync(string title)
     {
         Assert.True(_sections.Contains(title), $"the page has no section {title} with commands");
         foreach (var command in _sections[title])
         {
             await Machines.RunAsync(command);
-            _mayAct = await QuorateSides.OneAtMostAsync(Machines, mustAct: _mayAct);
+            _hasQuorum = await QuoratePartitions.AssertAtMostOneAsync(Machines, requireQuorum: _hasQuorum);
         }
-        Assert.True(_mayAct, $"no partition has quorum after the section {title}");
-        _done.Add(title);
+        Assert.True(_hasQuorum, $"no partition has quorum after the section {title}");
+        _completedSections.Add(title);
     }
 
     /// <summary>Simulates a sudden power loss of hosts, by default with the loss of their state directories. The programs stay installed.</summary>
-    public void Lose(IReadOnlyList<string> machines, bool withDisk = true)
+    public void Crash(IReadOnlyList<string> machines, bool loseState = true)
     {
-        foreach (var machine in machines) Machines.Lose(machine, withDisk);
-        _mayAct = false;
+        foreach (var machine in machines) Machines.Crash(machine, loseState);
+        _hasQuorum = false;
     }
 
     public void Dispose() => Machines.Dispose();

@@ -10,64 +10,64 @@ namespace Membership.Cli.Tests.Docs;
 internal sealed partial class DocumentMachines : IDisposable
 {
     /// <summary>How long a read-only command is retried until its result matches the manual.</summary>
-    private static readonly TimeSpan StateLimit = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(90);
 
     /// <summary>The timeout of one command. It is long because the first command may have to build the programs.</summary>
-    private static readonly TimeSpan CommandLimit = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The directories of which each simulated host has a private copy.</summary>
     private static readonly string[] Folders = ["/etc/membership", "/etc/corosync", "/etc/systemd/system", "/run/membership", "/var/lib/membership", "/opt/membership", "/usr/bin", "/usr/sbin"];
 
-    private static readonly string[] Asking = ["mbr quorum ", "mbr check ", "mbr config diff", "mbr config reload", "mbr ca "];
+    private static readonly string[] InProcessCommands = ["mbr quorum ", "mbr check ", "mbr config diff", "mbr config reload", "mbr ca "];
 
     private const int FirstNet = 64, LastNet = 250;
 
-    private static int _nets = Random.Shared.Next(FirstNet, LastNet);   // Random, so that concurrent test runs on this host are unlikely to collide.
+    private static int _lastNet = Random.Shared.Next(FirstNet, LastNet);   // Random, so that concurrent test runs on this host are unlikely to collide.
 
-    private readonly string _top = Directory.CreateTempSubdirectory("mbr-doc-").FullName;
+    private readonly string _root = Directory.CreateTempSubdirectory("mbr-doc-").FullName;
     private readonly Dictionary<string, string> _networks = [];
-    private readonly string _net = string.Create(CultureInfo.InvariantCulture, $"127.{FirstNet + (Interlocked.Increment(ref _nets) % (LastNet - FirstNet))}.");   // Each instance gets its own range, because several clusters run in parallel.
+    private readonly string _loopbackPrefix = string.Create(CultureInfo.InvariantCulture, $"127.{FirstNet + (Interlocked.Increment(ref _lastNet) % (LastNet - FirstNet))}.");   // Each instance gets its own range, because several clusters run in parallel.
 
     /// <summary>Creates each host's directories and maps the manual's network prefixes to loopback ranges.</summary>
     public DocumentMachines(IEnumerable<string> machines, params ReadOnlySpan<string> networks)
     {
         foreach (var network in networks)
-            _networks[network] = string.Create(CultureInfo.InvariantCulture, $"{_net}{_networks.Count + 1}.");
+            _networks[network] = string.Create(CultureInfo.InvariantCulture, $"{_loopbackPrefix}{_networks.Count + 1}.");
         foreach (var machine in machines)
             foreach (var folder in (ReadOnlySpan<string>)["etc/systemd/system", "run/membership", "var/lib", "opt", "usr/bin", "usr/sbin"])
-                Directory.CreateDirectory(Path.Combine(_top, machine, folder));
+                Directory.CreateDirectory(Path.Combine(_root, machine, folder));
     }
 
     /// <summary>Whether simple <c>mbr</c> commands without a pipe run inside the test process. That takes a tenth of the CPU time of starting the program.</summary>
-    public bool AsksWithoutProgram { get; init; }
+    public bool RunsMbrInProcess { get; init; }
 
     /// <summary>Installs a systemd unit and this source tree's programs at the paths of the installation guide. The programs are symlinked, not copied.</summary>
     public void Install(string machine, string unit)
     {
         var programs = new DirectoryInfo(Path.Combine(SourceTree.Root, ".build/current")).ResolveLinkTarget(returnFinalTarget: true)!.FullName;   // The launcher scripts create this symlink.
-        File.CreateSymbolicLink(Path.Combine(_top, machine, "usr/bin/mbr"), Path.Combine(programs, "mbr/mbr"));
-        File.CreateSymbolicLink(Path.Combine(_top, machine, "usr/sbin/membershipd"), Path.Combine(programs, "membershipd/membershipd"));
-        File.Copy(Path.Combine(SourceTree.Root, "packaging/systemd", unit), Path.Combine(_top, machine, "loaded"));
+        File.CreateSymbolicLink(Path.Combine(_root, machine, "usr/bin/mbr"), Path.Combine(programs, "mbr/mbr"));
+        File.CreateSymbolicLink(Path.Combine(_root, machine, "usr/sbin/membershipd"), Path.Combine(programs, "membershipd/membershipd"));
+        File.Copy(Path.Combine(SourceTree.Root, "packaging/systemd", unit), Path.Combine(_root, machine, "loaded"));
     }
 
     /// <summary>The API socket paths of the running daemons.</summary>
     public IReadOnlyList<string> Sockets =>
-        [.. Directory.EnumerateFiles(_top, "membershipd.pid", SearchOption.AllDirectories).Where(IsRunning).Select(static file => Path.Combine(Path.GetDirectoryName(file)!, "run/membership/api.sock"))];
+        [.. Directory.EnumerateFiles(_root, "membershipd.pid", SearchOption.AllDirectories).Where(IsRunning).Select(static file => Path.Combine(Path.GetDirectoryName(file)!, "run/membership/api.sock"))];
 
     /// <summary>Simulates a power loss by killing the host's daemon, and optionally deletes its state directory.</summary>
-    public void Lose(string machine, bool withDisk)
+    public void Crash(string machine, bool loseState)
     {
-        Kill(Path.Combine(_top, machine, "membershipd.pid"));
-        if (withDisk) Directory.Delete(Path.Combine(_top, machine, "var/lib/membership"), recursive: true);
+        Kill(Path.Combine(_root, machine, "membershipd.pid"));
+        if (loseState) Directory.Delete(Path.Combine(_root, machine, "var/lib/membership"), recursive: true);
     }
 
     /// <summary>Writes a file on a simulated host, replacing the manual's addresses with this run's loopback addresses.</summary>
     public void Write(string machine, string path, string text)
     {
-        var file = Path.Combine(_top, machine, path.TrimStart('/'));
+        var file = Path.Combine(_root, machine, path.TrimStart('/'));
         Directory.CreateDirectory(Path.GetDirectoryName(file)!);
-        File.WriteAllText(file, Local(text));
+        File.WriteAllText(file, MapAddresses(text));
         if (file.EndsWith(".key", StringComparison.Ordinal)) File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite);
     }
 
@@ -77,34 +77,34 @@ internal sealed partial class DocumentMachines : IDisposable
         foreach (var machine in command.Machines)
         {
             var started = Stopwatch.StartNew();
-            var (code, output) = await TypeAsync(machine, command.Text);
-            while (command.OnlyAsks && !IsAsWritten(command, code, output) && started.Elapsed < StateLimit)
+            var (code, output) = await ExecuteAsync(machine, command.Text);
+            while (command.IsReadOnly && !MatchesManual(command, code, output) && started.Elapsed < RetryTimeout)
             {
-                await Task.Delay(Pace);
-                (code, output) = await TypeAsync(machine, command.Text);
+                await Task.Delay(RetryInterval);
+                (code, output) = await ExecuteAsync(machine, command.Text);
             }
-            Assert.True(IsAsWritten(command, code, output), $"line {command.Line} on {machine}: {command.Text}\nexited with code {code}\n{output}\n{command.Picture}\n{Logs()}");
+            Assert.True(MatchesManual(command, code, output), $"line {command.Line} on {machine}: {command.Text}\nexited with code {code}\n{output}\n{command.ExpectedOutput}\n{ReadLogTails()}");
         }
     }
 
-    private static bool IsAsWritten(DocumentCommand command, int code, string output) =>
-        command.ExitCodes.Contains(code) && (command.Picture is null || Shape(command.Picture) == Shape(output));
+    private static bool MatchesManual(DocumentCommand command, int code, string output) =>
+        command.ExitCodes.Contains(code) && (command.ExpectedOutput is null || NormalizeOutput(command.ExpectedOutput) == NormalizeOutput(output));
 
     // Removes what varies between runs: the view number and ID, durations, whether the token rotation has been measured yet, column widths and notes about stalls on a busy host.
-    private static string Shape(string screen)
+    private static string NormalizeOutput(string screen)
     {
-        var text = View().Replace(Busy().Replace(screen, ""), "view");
+        var text = View().Replace(StallNote().Replace(screen, ""), "view");
         text = Duration().Replace(text, "time");
         text = Rotation().Replace(text, " - ");
-        return string.Join('\n', text.Trim().Split('\n').Select(static line => Gap().Replace(line.Trim(), " ")));
+        return string.Join('\n', text.Trim().Split('\n').Select(static line => Spaces().Replace(line.Trim(), " ")));
     }
 
     public void Dispose()
     {
-        foreach (var file in Directory.EnumerateFiles(_top, "*.pid", SearchOption.AllDirectories))
+        foreach (var file in Directory.EnumerateFiles(_root, "*.pid", SearchOption.AllDirectories))
             Kill(file);
-        var logged = Directory.EnumerateFiles(_top, "log", SearchOption.AllDirectories).SelectMany(File.ReadLines).ToList();
-        Directory.Delete(_top, recursive: true);
+        var logged = Directory.EnumerateFiles(_root, "log", SearchOption.AllDirectories).SelectMany(File.ReadLines).ToList();
+        Directory.Delete(_root, recursive: true);
         Namespaces.UnexpectedErrors.ThrowIfAnyIn(logged);
     }
 
@@ -124,20 +124,20 @@ internal sealed partial class DocumentMachines : IDisposable
 
     private static bool IsRunning(string pidFile) => Directory.Exists($"/proc/{File.ReadAllText(pidFile).Trim()}");
 
-    private async Task<(int Code, string Output)> TypeAsync(string machine, string text)
+    private async Task<(int Code, string Output)> ExecuteAsync(string machine, string text)
     {
-        if (AsksWithoutProgram && Asking.Any(each => text.StartsWith(each, StringComparison.Ordinal)) && !text.Contains('|', StringComparison.Ordinal))
+        if (RunsMbrInProcess && InProcessCommands.Any(each => text.StartsWith(each, StringComparison.Ordinal)) && !text.Contains('|', StringComparison.Ordinal))
         {
             var setup = new MbrSetup(new DaemonConnector(static _ => null))
             {
-                Environment = { ["MBR_SOCKET"] = Path.Combine(_top, machine, "run/membership/api.sock") },
+                Environment = { ["MBR_SOCKET"] = Path.Combine(_root, machine, "run/membership/api.sock") },
                 Time = TimeProvider.System,
             };
-            var run = await MbrRun.With(setup, Paths(machine, Local(text)).Split(' ')[1..]);
+            var run = await MbrRun.WithSetup(setup, MapPaths(machine, MapAddresses(text)).Split(' ')[1..]);
             return (run.ExitCode, run.Output + run.Error);
         }
 
-        var start = new ProcessStartInfo("bash", ["-c", $"{Prelude(machine)}\n{Paths(machine, Local(text))}"])
+        var start = new ProcessStartInfo("bash", ["-c", $"{BuildShellPrelude(machine)}\n{MapPaths(machine, MapAddresses(text))}"])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
@@ -146,16 +146,16 @@ internal sealed partial class DocumentMachines : IDisposable
         };
         using var process = Process.Start(start)!;
         process.StandardInput.Close();
-        using var limit = new CancellationTokenSource(CommandLimit);
+        using var limit = new CancellationTokenSource(CommandTimeout);
         var output = process.StandardOutput.ReadToEndAsync(limit.Token);
         var error = process.StandardError.ReadToEndAsync(limit.Token);
         await process.WaitForExitAsync(limit.Token);
         return (process.ExitCode, await output + await error);
     }
 
-    private string Prelude(string machine) => $$"""
+    private string BuildShellPrelude(string machine) => $$"""
         set -uo pipefail
-        top='{{_top}}' machine='{{machine}}'
+        top='{{_root}}' machine='{{machine}}'
         export MBR_SOCKET="$top/$machine/run/membership/api.sock" PATH="$top/$machine/usr/bin:$top/$machine/usr/sbin:$PATH"
         export DOTNET_ROOT=${DOTNET_ROOT:-$(dirname "$(readlink -f "$(command -v dotnet)")")}
         scp() {
@@ -196,26 +196,26 @@ internal sealed partial class DocumentMachines : IDisposable
         }
         """;
 
-    private string Paths(string machine, string text)
+    private string MapPaths(string machine, string text)
     {
         foreach (var folder in Folders)
-            text = text.Replace(folder, $"{_top}/{machine}{folder}", StringComparison.Ordinal);
+            text = text.Replace(folder, $"{_root}/{machine}{folder}", StringComparison.Ordinal);
         return text;
     }
 
-    private string Local(string text) => _networks.Aggregate(text, static (result, network) => result.Replace(network.Key, network.Value, StringComparison.Ordinal));
+    private string MapAddresses(string text) => _networks.Aggregate(text, static (result, network) => result.Replace(network.Key, network.Value, StringComparison.Ordinal));
 
     /// <summary>Returns the last 15 log lines of each host.</summary>
-    public string Logs()
+    public string ReadLogTails()
     {
         var logs = new StringBuilder();
-        foreach (var file in Directory.EnumerateFiles(_top, "log", SearchOption.AllDirectories))
+        foreach (var file in Directory.EnumerateFiles(_root, "log", SearchOption.AllDirectories))
             logs.AppendLine(file).AppendLine(string.Join('\n', File.ReadLines(file).TakeLast(15)));
         return logs.ToString();
     }
 
     [GeneratedRegex(@"^ ● .* stalled within the last minute .*\n", RegexOptions.Multiline)]
-    private static partial Regex Busy();
+    private static partial Regex StallNote();
 
     [GeneratedRegex(@"view \d+ \([0-9a-f.]+\)")]
     private static partial Regex View();
@@ -227,5 +227,5 @@ internal sealed partial class DocumentMachines : IDisposable
     private static partial Regex Rotation();
 
     [GeneratedRegex(" +")]
-    private static partial Regex Gap();
+    private static partial Regex Spaces();
 }

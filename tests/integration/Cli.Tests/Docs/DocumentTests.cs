@@ -5,36 +5,36 @@ public sealed class DocumentTests
 {
     private const string FromSource = "From source";
 
-    private static string Document(string name) => File.ReadAllText(Path.Combine(SourceTree.Root, "docs/operating", name));
+    private static string ReadPage(string name) => File.ReadAllText(Path.Combine(SourceTree.Root, "docs/operating", name));
 
     // DebianPackageTests runs the sections that need root, a service manager and the Debian package.
     [Fact]
-    public async Task The_first_cluster_is_built_broken_and_repaired_as_written()
+    public async Task First_cluster_tutorial_works_as_documented()
     {
-        var sections = MarkdownCommands.BySection(Document("first-cluster.md"));
-        string[] ofThePackage = ["Install", "5. Add a virtual IP", "Upgrade and remove"];
-        Assert.All(ofThePackage, title => Assert.True(sections.Contains(title), title));
-        DocumentCommand[] commands = [.. sections[FromSource], .. sections.Where(section => section.Key != FromSource && !ofThePackage.Contains(section.Key)).SelectMany(static section => section)];
+        var sections = MarkdownCommands.BySection(ReadPage("first-cluster.md"));
+        string[] packageSections = ["Install", "5. Add a virtual IP", "Upgrade and remove"];
+        Assert.All(packageSections, title => Assert.True(sections.Contains(title), title));
+        DocumentCommand[] commands = [.. sections[FromSource], .. sections.Where(section => section.Key != FromSource && !packageSections.Contains(section.Key)).SelectMany(static section => section)];
         using var machines = new DocumentMachines(["n1", "n2", "n3"], "10.0.0.");
 
         foreach (var command in commands)
             await machines.RunAsync(command);
 
         Assert.InRange(commands.Length, 25, 100);
-        Assert.Single(commands, static command => command.Picture is not null);
+        Assert.Single(commands, static command => command.ExpectedOutput is not null);
     }
 
     [Fact]
     [Trait("Depth", "system")]
-    public async Task A_cluster_moves_from_corosync_as_written()
+    public async Task Migration_from_corosync_works_as_documented()
     {
-        var commands = MarkdownCommands.Read(Document("from-corosync.md"));
+        var commands = MarkdownCommands.Read(ReadPage("from-corosync.md"));
         string[] names = ["alpha", "beta", "gamma"];
-        using var machines = new DocumentMachines(names, "10.20.0.", "10.21.0.") { AsksWithoutProgram = true };
+        using var machines = new DocumentMachines(names, "10.20.0.", "10.21.0.") { RunsMbrInProcess = true };
         foreach (var machine in names)
             machines.Write(machine, "/etc/corosync/corosync.conf", await File.ReadAllTextAsync(Path.Combine(SourceTree.Root, "tests/integration/Cli.Tests/corosync/pcs-three.conf")));
 
-        foreach (var command in MarkdownCommands.BySection(Document("first-cluster.md"))[FromSource])
+        foreach (var command in MarkdownCommands.BySection(ReadPage("first-cluster.md"))[FromSource])
             await machines.RunAsync(command with { Machines = names });
         foreach (var command in commands)
             await machines.RunAsync(command);
@@ -43,7 +43,7 @@ public sealed class DocumentTests
     }
 
     [Fact]
-    public void Commands_are_read_with_their_machines_and_exit_codes()
+    public void Markdown_commands_are_parsed_with_their_hosts_and_exit_codes()
     {
         var commands = MarkdownCommands.Read("# x\n```sh a b\nmbr status   # exits 2 or 7: why\n\nmbr version # said so\n```\n```text\nno command\n```\n");
 
@@ -51,14 +51,14 @@ public sealed class DocumentTests
         Assert.Equal([2, 7], commands[0].ExitCodes);
         Assert.Equal([0], commands[1].ExitCodes);
         Assert.Equal(["a", "b"], commands[0].Machines);
-        Assert.Equal([null, "no command"], commands.Select(static command => command.Picture));
+        Assert.Equal([null, "no command"], commands.Select(static command => command.ExpectedOutput));
     }
 
     [Theory]
     [InlineData("```\nmbr status\n```\n")]
     [InlineData("```sh\nmbr status\n```\n")]
     [InlineData("```bash n1\nmbr status\n```\n")]
-    public void A_fence_that_nobody_would_run_is_refused(string document)
+    public void Code_block_that_the_tests_would_not_run_is_rejected(string document)
     {
         Assert.Throws<FormatException>(() => MarkdownCommands.Read(document));
     }

@@ -11,12 +11,12 @@ namespace Membership.Cli.Tests.Docs;
 internal sealed record DocumentCommand(int Line, IReadOnlyList<string> Machines, string Text, IReadOnlyList<int> ExitCodes)
 {
     /// <summary>The expected output, taken from the text block after the command, or null if there is none. Numbers that vary between runs are not compared.</summary>
-    public string? Picture { get; init; }
+    public string? ExpectedOutput { get; init; }
 
     /// <summary>Whether the command changes nothing, so that it can be retried until its result matches the manual.</summary>
-    public bool OnlyAsks => Asking.Any(each => Text.StartsWith(each, StringComparison.Ordinal));
+    public bool IsReadOnly => ReadOnlyCommands.Any(each => Text.StartsWith(each, StringComparison.Ordinal));
 
-    private static readonly string[] Asking = ["mbr status", "mbr quorum status", "mbr check", "mbr node list", "mbr link", "mbr view list"];
+    private static readonly string[] ReadOnlyCommands = ["mbr status", "mbr quorum status", "mbr check", "mbr node list", "mbr link", "mbr view list"];
 }
 
 /// <summary>Extracts the commands from the fenced code blocks of a Markdown page.</summary>
@@ -28,23 +28,23 @@ internal static partial class MarkdownCommands
     {
         var commands = new List<DocumentCommand>();
         string[]? machines = null;
-        List<string>? picture = null;
-        var inFence = false;
+        List<string>? expectedOutput = null;
+        var inCodeBlock = false;
         foreach (var (line, index) in document.Split('\n').Select(static (line, index) => (line, index)))
         {
             if (line.StartsWith("```", StringComparison.Ordinal))
             {
                 var words = line[3..].Split(' ', StringSplitOptions.RemoveEmptyEntries);
-                if (!inFence && !(words is ["text"] or ["yaml"] or ["sh", _, ..]))
+                if (!inCodeBlock && !(words is ["text"] or ["yaml"] or ["sh", _, ..]))
                     throw new FormatException($"line {index + 1}: a code block must start with ```sh MACHINE..., ```text or ```yaml, but starts with {line}");
-                if (picture is not null && commands is [.., var shown]) commands[^1] = shown with { Picture = string.Join('\n', picture) };
-                machines = !inFence && words[0] == "sh" ? words[1..] : null;
-                picture = !inFence && words[0] == "text" ? [] : null;
-                inFence = !inFence;
+                if (expectedOutput is not null && commands is [.., var previous]) commands[^1] = previous with { ExpectedOutput = string.Join('\n', expectedOutput) };
+                machines = !inCodeBlock && words[0] == "sh" ? words[1..] : null;
+                expectedOutput = !inCodeBlock && words[0] == "text" ? [] : null;
+                inCodeBlock = !inCodeBlock;
             }
-            else if (picture is not null) picture.Add(line);
+            else if (expectedOutput is not null) expectedOutput.Add(line);
             else if (machines is not null && line.Trim().Length > 0)
-                commands.Add(new DocumentCommand(index + 1, machines, Comment().Replace(line, ""), Codes(line)));
+                commands.Add(new DocumentCommand(index + 1, machines, Comment().Replace(line, ""), ParseExitCodes(line)));
         }
         return commands;
     }
@@ -56,9 +56,9 @@ internal static partial class MarkdownCommands
         return Read(document).ToLookup(command => lines.Take(command.Line).Last(static line => line.StartsWith("## ", StringComparison.Ordinal))[3..]);
     }
 
-    private static List<int> Codes(string line)
+    private static List<int> ParseExitCodes(string line)
     {
-        var found = Exits().Match(line);
+        var found = ExitCodeComment().Match(line);
         return found.Success ? [.. found.Groups["code"].Captures.Select(static code => int.Parse(code.Value, CultureInfo.InvariantCulture))] : [0];
     }
 
@@ -66,5 +66,5 @@ internal static partial class MarkdownCommands
     private static partial Regex Comment();
 
     [GeneratedRegex(@"# exits (?<code>\d+)( or (?<code>\d+))*")]
-    private static partial Regex Exits();
+    private static partial Regex ExitCodeComment();
 }

@@ -6,7 +6,7 @@ namespace Membership.Client.Tests.OwnProcess;
 public sealed class BlockedPoolTests
 {
     [Fact]
-    public async Task A_lease_from_the_local_daemon_is_renewed()
+    public async Task Lock_lease_from_the_local_daemon_is_renewed_with_a_blocked_thread_pool()
     {
         await using var cluster = new TransportCluster(nodes: 1);
         await cluster.InitializeAsync();
@@ -17,9 +17,9 @@ public sealed class BlockedPoolTests
     }
 
     [Theory]
-    [InlineData(Transport.Lane)]
+    [InlineData(Transport.FastPath)]
     [InlineData(Transport.Tls)]
-    public async Task Every_token_is_cancelled_although_each_callback_blocks(Transport transport)
+    public async Task Every_Lost_token_is_cancelled_even_if_the_thread_pool_and_each_callback_block(Transport transport)
     {
         await using var cluster = new TransportCluster(nodes: 1);
         await cluster.InitializeAsync();
@@ -33,12 +33,12 @@ public sealed class BlockedPoolTests
     }
 
     [Fact]
-    public async Task A_failover_consumer_is_cancelled_when_its_time_has_run_out()
+    public async Task Failover_consumer_is_cancelled_on_lease_expiry_with_a_blocked_thread_pool()
     {
         await using var daemon = await FakeDaemon.StartAsync();
         using var program = new ScenarioProcess("consume", daemon.SocketPath);
-        var call = await daemon.Resources.Programs.Reader.ReadAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(60));
-        call.Time = TimeSpan.FromSeconds(2);
+        var call = await daemon.Resources.Calls.Reader.ReadAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(60));
+        call.LeaseDuration = TimeSpan.FromSeconds(2);
 
         await call.StartAsync(7);
 

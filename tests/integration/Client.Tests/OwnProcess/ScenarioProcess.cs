@@ -7,7 +7,7 @@ namespace Membership.Client.Tests.OwnProcess;
 /// <summary>A child process that runs one scenario of <see cref="ScenarioProgram"/>.</summary>
 internal sealed class ScenarioProcess : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(60);
 
     private readonly Process _process;
 
@@ -31,7 +31,7 @@ internal sealed class ScenarioProcess : IDisposable
 
     /// <summary>Returns the next step that the scenario prints, or its standard error output if the process has exited.</summary>
     public async Task<string> NextAsync() =>
-        await _process.StandardOutput.ReadLineAsync().WaitAsync(Patience) ?? await _process.StandardError.ReadToEndAsync();
+        await _process.StandardOutput.ReadLineAsync().WaitAsync(TestTimeout) ?? await _process.StandardError.ReadToEndAsync();
 
     public void Dispose()
     {

@@ -13,16 +13,16 @@ internal static class ScenarioProgram
         var options = new MembershipClientOptions { Endpoint = arguments[1], CallTimeout = TimeSpan.FromSeconds(30) };
         switch (arguments[0])
         {
-            case "renew": Renew(MembershipClient.Create(options)); break;
-            case "lose": Lose(MembershipClient.Create(options)); break;
-            case "consume": Consume(MembershipClient.Create(options)); break;
-            case "abandon": Abandon(options with { CallTimeout = TimeSpan.FromMilliseconds(200) }); break;
+            case "renew": RunRenewScenario(MembershipClient.Create(options)); break;
+            case "lose": RunLoseScenario(MembershipClient.Create(options)); break;
+            case "consume": RunConsumeScenario(MembershipClient.Create(options)); break;
+            case "abandon": RunAbandonScenario(options with { CallTimeout = TimeSpan.FromMilliseconds(200) }); break;
             default: throw new ArgumentException($"unknown scenario {arguments[0]}", nameof(arguments));
         }
     }
 
     /// <summary>Blocks the thread pool and the thread that reads from the daemon, fills the socket buffer, and waits for lease renewals.</summary>
-    private static void Renew(MembershipClient client)
+    private static void RunRenewScenario(MembershipClient client)
     {
         var held = client.Locks.AcquireAsync("job").GetAwaiter().GetResult();
         using var isBlocking = new ManualResetEventSlim();
@@ -30,20 +30,20 @@ internal static class ScenarioProgram
         isBlocking.Wait();
         for (var write = 0; write < 20_000; write++) held.Write(new byte[HeldLock.ValueBytesMax]);
 
-        var (renewals, left) = (0, held.RemainingLease);
+        var (renewals, remaining) = (0, held.RemainingLease);
         while (renewals < Renewals && held.IsHeld)
         {
             Thread.Sleep(1);
             var now = held.RemainingLease;
-            if (now > left) renewals++;
-            left = now;
+            if (now > remaining) renewals++;
+            remaining = now;
         }
 
         Console.WriteLine(held.IsHeld ? "renewed" : "lost");
     }
 
     /// <summary>Holds every kind of lock, blocks the thread pool, and waits until every kind of loss token is cancelled, although each callback blocks forever.</summary>
-    private static void Lose(MembershipClient client)
+    private static void RunLoseScenario(MembershipClient client)
     {
         var elected = new TaskCompletionSource<(HeldLock Held, CancellationToken Token)>();
         _ = client.Locks.ElectAsync("leader", (held, token) =>
@@ -58,7 +58,7 @@ internal static class ScenarioProgram
         WaitWithBlockedPool([leadership.Lost, leading, several.Lost, linked.Token, .. several.Select(held => held.Lost)]);
     }
 
-    private static void Consume(MembershipClient client)
+    private static void RunConsumeScenario(MembershipClient client)
     {
         var started = new TaskCompletionSource<CancellationToken>();
         _ = client.Resources.ServeAsync("report", (_, token) =>
@@ -70,7 +70,7 @@ internal static class ScenarioProgram
     }
 
     /// <summary>Lets operations time out against a daemon that never responds, and prints any unobserved task exceptions.</summary>
-    private static void Abandon(MembershipClientOptions options)
+    private static void RunAbandonScenario(MembershipClientOptions options)
     {
         ConcurrentQueue<Exception> unobserved = [];
         TaskScheduler.UnobservedTaskException += (_, raised) => unobserved.Enqueue(raised.Exception);

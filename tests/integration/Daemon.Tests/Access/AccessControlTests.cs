@@ -10,22 +10,22 @@ namespace Membership.Daemon.Tests.Access;
 public sealed class AccessControlTests
 {
     [Fact]
-    public async Task The_daemons_own_user_may_do_everything()
+    public async Task Daemons_own_user_has_the_admin_role()
     {
         await using var server = await AccessServer.StartAsync();
-        var admin = new AdminService.AdminServiceClient(server.Local());
+        var admin = new AdminService.AdminServiceClient(server.ConnectLocal());
 
-        var answer = await admin.WhoAmIAsync(new WhoAmIRequest { Can = "membership.v1.AdminService/SetVotes" });
+        var response = await admin.WhoAmIAsync(new WhoAmIRequest { Can = "membership.v1.AdminService/SetVotes" });
 
-        Assert.Equal((Role.Admin, true, Role.Admin), (answer.Role, answer.Allowed, answer.Needed));
-        Assert.Equal($"uid:{UnixPeer.OwnUserId} pid:{Environment.ProcessId}", answer.Identity);
+        Assert.Equal((Role.Admin, true, Role.Admin), (response.Role, response.Allowed, response.Needed));
+        Assert.Equal($"uid:{UnixPeer.OwnUserId} pid:{Environment.ProcessId}", response.Identity);
     }
 
     [Fact]
-    public async Task A_refusal_names_the_role_that_is_needed_the_caller_its_role_and_the_remedy_for_people_and_programs()
+    public async Task Denial_reports_required_role_caller_and_remedy_in_text_and_error_metadata()
     {
         await using var server = await AccessServer.StartAsync(roles: "read=cert:reader");
-        var admin = new AdminService.AdminServiceClient(server.Remote("reader"));
+        var admin = new AdminService.AdminServiceClient(server.ConnectRemote("reader"));
 
         var failure = await Assert.ThrowsAsync<RpcException>(async () => await admin.LeaveAsync(new LeaveRequest()));
 
@@ -48,30 +48,30 @@ public sealed class AccessControlTests
     [InlineData("app=cert:c", 2)]
     [InlineData("operate=cert:c", 3)]
     [InlineData("admin=cert:c", 4)]
-    public async Task Each_role_may_call_what_needs_it_or_less_and_nothing_more(string grant, int rank)
+    public async Task Each_role_can_call_exactly_the_methods_that_require_it_or_a_lower_role(string grant, int rank)
     {
         await using var server = await AccessServer.StartAsync(roles: grant.Length == 0 ? [] : [grant]);
-        var invoker = server.Remote("c").CreateCallInvoker();
+        var invoker = server.ConnectRemote("c").CreateCallInvoker();
         var raw = Marshallers.Create(bytes => bytes, (byte[] bytes) => bytes);
 
         // Every method can be called the same way, whatever its streaming type, because authorization happens before the first message.
         foreach (var method in MethodTable.Read().All)
         {
             var name = method.Name.Split('/');
-            using var limit = new CancellationTokenSource(AccessServer.Patience);
-            var call = invoker.AsyncDuplexStreamingCall(new Method<byte[], byte[]>(MethodType.DuplexStreaming, name[0], name[1], raw, raw), null, new CallOptions(cancellationToken: limit.Token));
+            using var timeout = new CancellationTokenSource(AccessServer.WaitTimeout);
+            var call = invoker.AsyncDuplexStreamingCall(new Method<byte[], byte[]>(MethodType.DuplexStreaming, name[0], name[1], raw, raw), null, new CallOptions(cancellationToken: timeout.Token));
             await call.RequestStream.CompleteAsync();
-            var status = await StatusOf(call);
+            var status = await GetStatusCodeAsync(call);
             if (rank >= (int)method.RequiredRole) Assert.NotEqual(StatusCode.PermissionDenied, status);
             else Assert.True(status is StatusCode.PermissionDenied or StatusCode.Unimplemented, $"{method.Name}: {status}");
         }
     }
 
     [Fact]
-    public async Task Streams_are_refused_before_their_first_message()
+    public async Task Streaming_calls_are_denied_before_their_first_message()
     {
         await using var server = await AccessServer.StartAsync(roles: "read=cert:c");
-        var membership = new MembershipService.MembershipServiceClient(server.Remote("c"));
+        var membership = new MembershipService.MembershipServiceClient(server.ConnectRemote("c"));
 
         using var call = membership.Multicast();
         var failure = await Assert.ThrowsAsync<RpcException>(() => call.ResponseStream.MoveNext(CancellationToken.None));
@@ -81,24 +81,24 @@ public sealed class AccessControlTests
 
     /// <summary>If requests were read first, a caller without any role could make the daemon read a request of the maximum size.</summary>
     [Fact]
-    public async Task Single_requests_are_refused_before_they_are_read()
+    public async Task Unary_calls_are_denied_before_the_request_is_read()
     {
         await using var server = await AccessServer.StartAsync(roles: "read=cert:c");
         var bytes = Marshallers.Create(static value => value, static (byte[] value) => value);
-        var endless = new Method<byte[], byte[]>(MethodType.ClientStreaming, "membership.v1.MembershipService", "GetStatus", bytes, bytes);
+        var neverEndingRequest = new Method<byte[], byte[]>(MethodType.ClientStreaming, "membership.v1.MembershipService", "GetStatus", bytes, bytes);
 
-        using var call = server.Remote("nobody").CreateCallInvoker().AsyncClientStreamingCall(endless, null, default);
-        var failure = await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync.WaitAsync(AccessServer.Patience));
+        using var call = server.ConnectRemote("nobody").CreateCallInvoker().AsyncClientStreamingCall(neverEndingRequest, null, default);
+        var failure = await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync.WaitAsync(AccessServer.WaitTimeout));
 
         Assert.Equal(StatusCode.PermissionDenied, failure.StatusCode);
     }
 
     [Fact]
-    public async Task Health_and_reflection_need_the_role_read()
+    public async Task Health_service_requires_the_read_role()
     {
         await using var server = await AccessServer.StartAsync(roles: "read=cert:reader");
-        var named = new global::Grpc.Health.V1.Health.HealthClient(server.Remote("reader"));
-        var unnamed = new global::Grpc.Health.V1.Health.HealthClient(server.Remote("nobody"));
+        var named = new global::Grpc.Health.V1.Health.HealthClient(server.ConnectRemote("reader"));
+        var unnamed = new global::Grpc.Health.V1.Health.HealthClient(server.ConnectRemote("nobody"));
 
         var known = await Assert.ThrowsAsync<RpcException>(async () => await named.CheckAsync(new() { Service = "no such" }));
         var unknown = await Assert.ThrowsAsync<RpcException>(async () => await unnamed.CheckAsync(new()));
@@ -108,70 +108,70 @@ public sealed class AccessControlTests
     }
 
     [Fact]
-    public async Task Calls_under_way_end_when_their_caller_loses_the_role_and_others_go_on()
+    public async Task Revoking_a_role_ends_that_callers_active_calls_and_no_others()
     {
         await using var server = await AccessServer.StartAsync(roles: ["read=cert:loser", "read=cert:keeper"]);
-        using var losing = new MembershipService.MembershipServiceClient(server.Remote("loser")).WatchViews(new WatchViewsRequest());
-        using var keeping = new MembershipService.MembershipServiceClient(server.Remote("keeper")).WatchViews(new WatchViewsRequest());
+        using var losing = new MembershipService.MembershipServiceClient(server.ConnectRemote("loser")).WatchViews(new WatchViewsRequest());
+        using var keeping = new MembershipService.MembershipServiceClient(server.ConnectRemote("keeper")).WatchViews(new WatchViewsRequest());
         Assert.True(await losing.ResponseStream.MoveNext(CancellationToken.None));
         Assert.True(await keeping.ResponseStream.MoveNext(CancellationToken.None));
 
-        server.Control.ReplaceRoles(server.Book("read=cert:keeper"));
+        server.Control.ReplaceRoles(server.CreateRoleAssignments("read=cert:keeper"));
 
-        var failure = await Assert.ThrowsAsync<RpcException>(() => losing.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(AccessServer.Patience));
+        var failure = await Assert.ThrowsAsync<RpcException>(() => losing.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(AccessServer.WaitTimeout));
         Assert.Equal(StatusCode.PermissionDenied, failure.StatusCode);
         Assert.False(keeping.ResponseStream.MoveNext(CancellationToken.None).IsCompleted);
     }
 
     [Fact]
-    public async Task Every_call_that_changes_something_is_audited_with_its_arguments_and_outcome()
+    public async Task Mutating_calls_are_audited_with_their_arguments_and_outcome()
     {
         await using var server = await AccessServer.StartAsync(roles: "admin=cert:ops");
-        var admin = new AdminService.AdminServiceClient(server.Remote("ops"));
+        var admin = new AdminService.AdminServiceClient(server.ConnectRemote("ops"));
 
         await Assert.ThrowsAsync<RpcException>(async () => await admin.ReloadAsync(new ReloadRequest()));   // a dry run, as mbr doctor requests it; not audited
         await Assert.ThrowsAsync<RpcException>(async () => await admin.SetVotesAsync(new SetVotesRequest { Node = 3, Votes = 5 }));
         await admin.WhoAmIAsync(new WhoAmIRequest());
 
-        await server.Log.FirstOf(6030).WaitAsync(AccessServer.Patience);
-        var line = Assert.Single(server.Log.Of(6030));
+        await server.Log.WaitForFirstLineAsync(6030).WaitAsync(AccessServer.WaitTimeout);
+        var line = Assert.Single(server.Log.GetLines(6030));
         Assert.StartsWith("audit: cert:ops (admin) called membership.v1.AdminService/SetVotes { \"node\": 3, \"votes\": \"5\" }: Unimplemented", line, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Refusals_are_audited_and_a_thousand_of_them_are_a_few_lines()
+    public async Task Denials_are_audited_and_repeats_are_collapsed_into_a_few_log_lines()
     {
         await using var server = await AccessServer.StartAsync();
-        var admin = new AdminService.AdminServiceClient(server.Remote("knocker"));
+        var admin = new AdminService.AdminServiceClient(server.ConnectRemote("knocker"));
 
         for (var i = 0; i < 1000; i++) await Assert.ThrowsAsync<RpcException>(async () => await admin.LeaveAsync(new LeaveRequest()));
         server.Audit.FlushAll();
 
         Assert.Equal("audit: cert:knocker (none) was denied membership.v1.AdminService/Leave, which requires the role operate. " +
-            "To allow the call, add the caller to api.roles.operate and send SIGHUP; otherwise investigate the caller", server.Log.Of(6031)[0]);
-        Assert.InRange(server.Log.Of(6031).Count, 1, 10);
-        Assert.Contains(server.Log.Of(6032), line => line.Contains("cert:knocker", StringComparison.Ordinal));
+            "To allow the call, add the caller to api.roles.operate and send SIGHUP; otherwise investigate the caller", server.Log.GetLines(6031)[0]);
+        Assert.InRange(server.Log.GetLines(6031).Count, 1, 10);
+        Assert.Contains(server.Log.GetLines(6032), line => line.Contains("cert:knocker", StringComparison.Ordinal));
         Assert.Equal(1000, server.Control.DeniedCount);
     }
 
     [Fact]
-    public async Task Hostile_names_in_certificates_reach_logs_and_errors_escaped()
+    public async Task Control_characters_in_certificate_names_are_escaped_in_logs_and_errors()
     {
         await using var server = await AccessServer.StartAsync();
-        var admin = new AdminService.AdminServiceClient(server.Remote(server.Files("hostile", server.Issue(Membership.Grpc.Tls.CertificateUse.Client, "a\u001b[31m\nb<script>", []), server.Path("ca.pem"))));
+        var admin = new AdminService.AdminServiceClient(server.ConnectRemote(server.WriteTlsFiles("hostile", server.Issue(Membership.Grpc.Tls.CertificateUse.Client, "a\u001b[31m\nb<script>", []), server.Path("ca.pem"))));
 
         var failure = await Assert.ThrowsAsync<RpcException>(async () => await admin.LeaveAsync(new LeaveRequest()));
 
         Assert.Contains("cert:a\\u{1b}[31m\\u{a}b<script>", failure.Status.Detail, StringComparison.Ordinal);
         Assert.DoesNotContain('\u001b', failure.Status.Detail);
-        Assert.All(server.Log.Of(6031), line => Assert.DoesNotContain('\n', line));
+        Assert.All(server.Log.GetLines(6031), line => Assert.DoesNotContain('\n', line));
     }
 
     [Fact]
-    public async Task A_question_about_an_unknown_method_is_answered_with_not_found()
+    public async Task WhoAmI_returns_not_found_for_an_unknown_method()
     {
         await using var server = await AccessServer.StartAsync();
-        var admin = new AdminService.AdminServiceClient(server.Local());
+        var admin = new AdminService.AdminServiceClient(server.ConnectLocal());
 
         var failure = await Assert.ThrowsAsync<RpcException>(async () => await admin.WhoAmIAsync(new WhoAmIRequest { Can = "no.Such/Thing" }));
 
@@ -179,7 +179,7 @@ public sealed class AccessControlTests
         Assert.Equal("UNKNOWN_METHOD", RichError.From(failure)?.Reason);
     }
 
-    private static async Task<StatusCode> StatusOf(AsyncDuplexStreamingCall<byte[], byte[]> call)
+    private static async Task<StatusCode> GetStatusCodeAsync(AsyncDuplexStreamingCall<byte[], byte[]> call)
     {
         try
         {

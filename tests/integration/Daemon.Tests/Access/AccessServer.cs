@@ -19,7 +19,7 @@ namespace Membership.Daemon.Tests.Access;
 /// <summary>A test gRPC server with access control. It listens on a Unix socket and with mutual TLS on loopback, and has its own CA.</summary>
 internal sealed class AccessServer : IAsyncDisposable
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    public static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-access-");
     private readonly List<IDisposable> _owned = [];
@@ -28,7 +28,7 @@ internal sealed class AccessServer : IAsyncDisposable
     private AccessServer(string[] roles)
     {
         Audit = new AuditLog(Log, TimeProvider.System, new DaemonCounters(TimeProvider.System));
-        Control = new AccessControl(MethodTable.Read(), Book(roles), Audit, "membership.yaml");
+        Control = new AccessControl(MethodTable.Read(), CreateRoleAssignments(roles), Audit, "membership.yaml");
         Authority = CertificateAuthority.Create("test authority", DateTimeOffset.UtcNow, TimeSpan.FromDays(30));
         Write("ca.pem", Authority.CertificatePem);
         var node = Issue(CertificateUse.Node, "n1", ["127.0.0.1", "localhost"]);
@@ -70,10 +70,10 @@ internal sealed class AccessServer : IAsyncDisposable
         };
         var settings = new GrpcServerSettings { SocketPath = server.Socket, Tls = server.Listener, Options = server.Control.WithAuthorization(new GrpcServerOptions()) };
         server._server = await GrpcServer.StartAsync(
-            settings with { LoggerFactory = DefectLog.Create(server.Errors) },
+            settings with { LoggerFactory = UnexpectedErrorLogger.Create(server.Errors) },
             map =>
             {
-                map.MapGrpcService(new WhoAmIOnly(server.Control));
+                map.MapGrpcService(new WhoAmIOnlyAdminService(server.Control));
                 map.MapGrpcService(server.Services);
                 map.MapGrpcService(new global::Grpc.HealthCheck.HealthServiceImpl());
                 map.MapGrpcReflection([.. MethodTable.Services()]);
@@ -83,34 +83,34 @@ internal sealed class AccessServer : IAsyncDisposable
         return server;
     }
 
-    public RoleAssignments Book(params string[] roles) => new(
+    public RoleAssignments CreateRoleAssignments(params string[] roles) => new(
         roles.Select((text, index) => RoleGrant.Parse(Enum.Parse<Role>(text.Split('=', 2)[0], ignoreCase: true), text.Split('=', 2)[1], $"api.roles[{index}]")!),
         LocalAccounts.Read(), UnixPeer.OwnUserId);
 
-    public GrpcChannel Local() => Own(UnixChannel.Open(Socket));
+    public GrpcChannel ConnectLocal() => DisposeWithServer(UnixChannel.Open(Socket));
 
     /// <summary>Opens a TLS channel with a newly issued client certificate for the given name.</summary>
-    public GrpcChannel Remote(string name, params string[] alternatives) => Remote(ClientFiles(name, alternatives));
+    public GrpcChannel ConnectRemote(string name, params string[] alternativeNames) => ConnectRemote(IssueClientFiles(name, alternativeNames));
 
-    public GrpcChannel Remote(TlsFiles files, string? host = null) => Own(TlsChannel.Open(host is null ? TcpAddress : new UriBuilder(TcpAddress) { Host = host }.Uri, files));
+    public GrpcChannel ConnectRemote(TlsFiles files, string? host = null) => DisposeWithServer(TlsChannel.Open(host is null ? TcpAddress : new UriBuilder(TcpAddress) { Host = host }.Uri, files));
 
-    public TlsFiles ClientFiles(string name, params string[] alternatives) =>
-        Files(name, Issue(CertificateUse.Client, name, alternatives), Path("ca.pem"));
+    public TlsFiles IssueClientFiles(string name, params string[] alternativeNames) =>
+        WriteTlsFiles(name, Issue(CertificateUse.Client, name, alternativeNames), Path("ca.pem"));
 
-    public TlsFiles Files(string name, IssuedCertificate issued, string authorities)
+    public TlsFiles WriteTlsFiles(string name, IssuedCertificate issued, string authorities)
     {
         Write($"{name}.pem", issued.CertificatePem);
         Write($"{name}.key", issued.KeyPem);
         return new TlsFiles { Authorities = authorities, Certificate = Path($"{name}.pem"), Key = Path($"{name}.key") };
     }
 
-    public IssuedCertificate Issue(CertificateUse use, string name, string[] alternatives, TimeSpan? lifetime = null) =>
-        Issue(Authority, use, name, alternatives, lifetime);
+    public IssuedCertificate Issue(CertificateUse use, string name, string[] alternativeNames, TimeSpan? lifetime = null) =>
+        Issue(Authority, use, name, alternativeNames, lifetime);
 
-    public static IssuedCertificate Issue(IssuedCertificate authority, CertificateUse use, string name, string[] alternatives, TimeSpan? lifetime = null)
+    public static IssuedCertificate Issue(IssuedCertificate authority, CertificateUse use, string name, string[] alternativeNames, TimeSpan? lifetime = null)
     {
         using var signer = X509Certificate2.CreateFromPem(authority.CertificatePem, authority.KeyPem);
-        return CertificateAuthority.Issue(signer, use, name, alternatives, DateTimeOffset.UtcNow, lifetime ?? TimeSpan.FromDays(1));
+        return CertificateAuthority.Issue(signer, use, name, alternativeNames, DateTimeOffset.UtcNow, lifetime ?? TimeSpan.FromDays(1));
     }
 
     public string Path(string name) => System.IO.Path.Combine(_directory.FullName, name);
@@ -139,7 +139,7 @@ internal sealed class AccessServer : IAsyncDisposable
         Errors.ThrowIfAny();
     }
 
-    private GrpcChannel Own(GrpcChannel channel)
+    private GrpcChannel DisposeWithServer(GrpcChannel channel)
     {
         _owned.Add(channel);
         return channel;
@@ -169,11 +169,11 @@ internal sealed class TestServices : MembershipService.MembershipServiceBase
     /// <summary>Sends responses endlessly, as fast as the client reads them.</summary>
     public override async Task Subscribe(SubscribeRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context)
     {
-        var much = new SubscribeResponse { Events = { new RingEvent { Message = new RingMessage { Payload = Google.Protobuf.ByteString.CopyFrom(new byte[64 * 1024]) } } } };
+        var largeResponse = new SubscribeResponse { Events = { new RingEvent { Message = new RingMessage { Payload = Google.Protobuf.ByteString.CopyFrom(new byte[64 * 1024]) } } } };
         _floodBegan.TrySetResult();
         try
         {
-            while (true) await responseStream.WriteAsync(much, context.CancellationToken);
+            while (true) await responseStream.WriteAsync(largeResponse, context.CancellationToken);
         }
         finally
         {
@@ -188,7 +188,7 @@ internal sealed class TestServices : MembershipService.MembershipServiceBase
 }
 
 /// <summary>An admin service that implements only WhoAmI. The tests need no other method, because authorization runs before the method does.</summary>
-internal sealed class WhoAmIOnly(AccessControl control) : AdminService.AdminServiceBase
+internal sealed class WhoAmIOnlyAdminService(AccessControl control) : AdminService.AdminServiceBase
 {
     public override Task<WhoAmIResponse> WhoAmI(WhoAmIRequest request, ServerCallContext context) => Task.FromResult(control.Describe(context, request.Can));
 }

@@ -13,13 +13,13 @@ namespace Membership.Daemon.Tests.Access;
 /// <summary>Tests how the daemon logs failed gRPC calls: a bug in a service is logged once, and a client disconnect is not logged at all.</summary>
 public sealed class CallLogTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [Theory]
     [InlineData("unary")]
     [InlineData("replies")]
     [InlineData("duplex")]
-    public async Task An_unexpected_exception_of_a_service_is_one_error_in_the_log(string kind)
+    public async Task Unexpected_exception_in_a_service_is_logged_as_one_error(string kind)
     {
         await using var host = await Host.StartAsync(new FailingService());
         using var client = host.Connect();
@@ -40,7 +40,7 @@ public sealed class CallLogTests
     [InlineData("replies")]
     [InlineData("duplex")]
     [InlineData("session")]
-    public async Task A_client_that_is_gone_in_the_middle_of_its_call_is_no_error(string kind)
+    public async Task Client_disconnect_during_a_call_is_not_logged_as_an_error(string kind)
     {
         var service = new WaitingService();
         await using var host = await Host.StartAsync(service);
@@ -49,12 +49,12 @@ public sealed class CallLogTests
         {
             using var client = host.Connect();
             var call = client.CallAsync(kind);
-            Assert.True(await (kind == "half a request" ? host.Asked : service.Began).WaitAsync(Patience));
+            Assert.True(await (kind == "half a request" ? host.HeadersReceived : service.CallStarted).WaitAsync(WaitTimeout));
 
-            client.Cut();
+            client.CloseSocket();
 
-            await Assert.ThrowsAnyAsync<Exception>(() => call.WaitAsync(Patience));   // the client's exception is irrelevant; the test checks the server's log
-            Assert.True(await host.Ended.WaitAsync(Patience));
+            await Assert.ThrowsAnyAsync<Exception>(() => call.WaitAsync(WaitTimeout));   // the client's exception is irrelevant; the test checks the server's log
+            Assert.True(await host.CallEnded.WaitAsync(WaitTimeout));
         }
 
         Assert.True(host.Log.Lines.IsEmpty, string.Join('\n', host.Log.Lines));
@@ -95,10 +95,10 @@ public sealed class CallLogTests
         public WarningLog Log { get; } = new();
 
         /// <summary>Released once for each call whose headers the server has read.</summary>
-        public SemaphoreSlim Asked { get; } = new(0);
+        public SemaphoreSlim HeadersReceived { get; } = new(0);
 
         /// <summary>Released once for each call that the server has finished.</summary>
-        public SemaphoreSlim Ended { get; } = new(0);
+        public SemaphoreSlim CallEnded { get; } = new(0);
 
         private string Socket => Path.Combine(_directory.FullName, "api.sock");
 
@@ -112,10 +112,10 @@ public sealed class CallLogTests
                 {
                     Authorize = _ =>
                     {
-                        host.Asked.Release();
+                        host.HeadersReceived.Release();
                         return null;
                     },
-                    Ended = (_, _) => host.Ended.Release(),
+                    Ended = (_, _) => host.CallEnded.Release(),
                 },
                 LoggerFactory = LoggerFactory.Create(logging =>
                 {
@@ -132,8 +132,8 @@ public sealed class CallLogTests
         public async ValueTask DisposeAsync()
         {
             if (_server is not null) await _server.DisposeAsync();
-            Asked.Dispose();
-            Ended.Dispose();
+            HeadersReceived.Dispose();
+            CallEnded.Dispose();
             _directory.Delete(true);
         }
     }
@@ -157,7 +157,7 @@ public sealed class CallLogTests
             _channel = GrpcChannel.ForAddress("http://localhost", new GrpcChannelOptions { HttpHandler = handler, DisposeHttpClient = true });
         }
 
-        public void Cut() => _socket.Dispose();
+        public void CloseSocket() => _socket.Dispose();
 
         public async Task CallAsync(string kind)
         {
@@ -171,7 +171,7 @@ public sealed class CallLogTests
                     using (var call = service.Subscribe(new SubscribeRequest())) await foreach (var _ in call.ResponseStream.ReadAllAsync()) continue;
                     break;
                 case "half a request":
-                    await SendHalfAsync();
+                    await SendIncompleteRequestAsync();
                     break;
                 default:
                     using (var call = service.Multicast())
@@ -190,7 +190,7 @@ public sealed class CallLogTests
         }
 
         // Calls a unary method as a client-streaming one and never completes the stream, so the server sees a request that never ends.
-        private async Task SendHalfAsync()
+        private async Task SendIncompleteRequestAsync()
         {
             var bytes = Marshallers.Create(static value => value, static (byte[] value) => value);
             var method = new Method<byte[], byte[]>(MethodType.ClientStreaming, "membership.v1.MembershipService", "GetStatus", bytes, bytes);
@@ -217,11 +217,11 @@ public sealed class CallLogTests
     private sealed class WaitingService : MembershipService.MembershipServiceBase
     {
         /// <summary>Released once for each call that has started.</summary>
-        public SemaphoreSlim Began { get; } = new(0);
+        public SemaphoreSlim CallStarted { get; } = new(0);
 
         public override async Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context)
         {
-            Began.Release();
+            CallStarted.Release();
             await Task.Delay(Timeout.Infinite, context.CancellationToken);
             return new GetStatusResponse();
         }
@@ -229,18 +229,18 @@ public sealed class CallLogTests
         public override async Task Subscribe(SubscribeRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context)
         {
             var reply = new SubscribeResponse { Events = { new RingEvent { Message = new RingMessage { Payload = ByteString.CopyFrom(new byte[1000]) } } } };
-            Began.Release();
+            CallStarted.Release();
             while (true) await responseStream.WriteAsync(reply, context.CancellationToken);
         }
 
         public override async Task Multicast(IAsyncStreamReader<MulticastRequest> requestStream, IServerStreamWriter<MulticastResponse> responseStream, ServerCallContext context)
         {
             await requestStream.MoveNext(context.CancellationToken);
-            Began.Release();
+            CallStarted.Release();
             // A session keeps reading until its stream fails, even if the call is cancelled.
-            using var own = new CancellationTokenSource();
-            var ends = requestStream.Current.Level == DeliveryLevel.Safe ? own.Token : context.CancellationToken;
-            while (await requestStream.MoveNext(ends)) continue;
+            using var neverCancelled = new CancellationTokenSource();
+            var readCancellation = requestStream.Current.Level == DeliveryLevel.Safe ? neverCancelled.Token : context.CancellationToken;
+            while (await requestStream.MoveNext(readCancellation)) continue;
         }
     }
 }

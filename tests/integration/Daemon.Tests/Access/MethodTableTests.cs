@@ -8,7 +8,7 @@ namespace Membership.Daemon.Tests.Access;
 public sealed class MethodTableTests
 {
     [Fact]
-    public void Every_method_of_every_service_of_every_proto_file_names_a_role()
+    public void Every_rpc_in_the_proto_files_declares_a_required_role()
     {
         var missing =
             from service in MethodTable.Services()
@@ -21,20 +21,20 @@ public sealed class MethodTableTests
 
     /// <summary>Every method that requires the operate or admin role is marked as mutating, and so audited, except for two read-only methods.</summary>
     [Fact]
-    public void What_an_operator_changes_is_audited()
+    public void Operator_and_admin_methods_are_audited_except_the_two_read_only_ones()
     {
-        var unheard =
+        var unaudited =
             from service in MethodTable.Services()
             from method in service.Methods
             let options = method.GetOptions()
             where options?.GetExtension(AccessExtensions.Role) is Role.Operate or Role.Admin && !options.GetExtension(AccessExtensions.Mutates)
             select method.Name;
 
-        Assert.Equal(["GetDecisions", "TestMachine"], unheard.Order(StringComparer.Ordinal));
+        Assert.Equal(["GetDecisions", "TestMachine"], unaudited.Order(StringComparer.Ordinal));
     }
 
     [Fact]
-    public void Every_service_of_the_proto_files_is_found()
+    public void Method_table_covers_every_service_in_the_proto_files()
     {
         var declared = typeof(AccessReflection).Assembly.GetTypes()
             .Where(type => type.GetMethod("BindService", [typeof(global::Grpc.Core.ServiceBinderBase), type.GetNestedTypes().FirstOrDefault(nested => nested.Name.EndsWith("Base", StringComparison.Ordinal)) ?? typeof(object)]) is not null)
@@ -58,7 +58,7 @@ public sealed class MethodTableTests
     [InlineData("membership.v1.FaultService/Freeze", Role.Admin, true)]
     [InlineData("grpc.health.v1.Health/Check", Role.Read, false)]
     [InlineData("grpc.reflection.v1.ServerReflection/ServerReflectionInfo", Role.Read, false)]
-    public void Roles_are_those_of_the_proto_files(string name, Role needed, bool mutates)
+    public void Method_table_has_the_roles_declared_in_the_proto_files(string name, Role needed, bool mutates)
     {
         var method = MethodTable.Read().Find(name);
 

@@ -9,35 +9,35 @@ internal static class RawHttp2
     // RFC 9113, 6; RFC 7541, 6.2.2 and appendix A.
     private const byte Data = 0, Headers = 1, Settings = 4, WindowUpdate = 8;
     private const byte EndStream = 1, EndHeaders = 4;
-    private const int WindowMax = int.MaxValue, WindowAtFirst = 65535;
+    private const int WindowMax = int.MaxValue, InitialWindow = 65535;
 
     /// <summary>Returns the connection preface, followed by a call with an empty request message.</summary>
-    public static byte[] Call(string path)
+    public static byte[] EncodeCall(string path)
     {
         var window = new byte[6];
         BinaryPrimitives.WriteUInt16BigEndian(window, 4);   // SETTINGS_INITIAL_WINDOW_SIZE
         BinaryPrimitives.WriteInt32BigEndian(window.AsSpan(2), WindowMax);
         var increment = new byte[4];
-        BinaryPrimitives.WriteInt32BigEndian(increment, WindowMax - WindowAtFirst);
+        BinaryPrimitives.WriteInt32BigEndian(increment, WindowMax - InitialWindow);
         byte[] fields =
         [
             0x83, 0x87,                                     // :method POST, :scheme https
-            0x04, .. Text(path),                            // :path
-            0x01, .. Text("localhost"),                     // :authority
-            0x0f, 0x10, .. Text("application/grpc"),        // content-type
-            0x00, .. Text("te"), .. Text("trailers"),
+            0x04, .. EncodeString(path),                            // :path
+            0x01, .. EncodeString("localhost"),                     // :authority
+            0x0f, 0x10, .. EncodeString("application/grpc"),        // content-type
+            0x00, .. EncodeString("te"), .. EncodeString("trailers"),
         ];
         return
         [
             .. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8,
-            .. Frame(Settings, 0, 0, window),
-            .. Frame(WindowUpdate, 0, 0, increment),
-            .. Frame(Headers, EndHeaders, 1, fields),
-            .. Frame(Data, EndStream, 1, new byte[5]),      // not compressed, 0 bytes
+            .. EncodeFrame(Settings, 0, 0, window),
+            .. EncodeFrame(WindowUpdate, 0, 0, increment),
+            .. EncodeFrame(Headers, EndHeaders, 1, fields),
+            .. EncodeFrame(Data, EndStream, 1, new byte[5]),      // not compressed, 0 bytes
         ];
     }
 
-    private static byte[] Frame(byte kind, byte flags, int stream, byte[] payload)
+    private static byte[] EncodeFrame(byte kind, byte flags, int stream, byte[] payload)
     {
         var frame = new byte[9 + payload.Length];
         BinaryPrimitives.WriteInt32BigEndian(frame, payload.Length << 8);
@@ -47,5 +47,5 @@ internal static class RawHttp2
         return frame;
     }
 
-    private static byte[] Text(string text) => [(byte)text.Length, .. Encoding.ASCII.GetBytes(text)];   // the one-byte length prefix requires fewer than 127 characters
+    private static byte[] EncodeString(string text) => [(byte)text.Length, .. Encoding.ASCII.GetBytes(text)];   // the one-byte length prefix requires fewer than 127 characters
 }

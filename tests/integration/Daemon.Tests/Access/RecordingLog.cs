@@ -8,12 +8,12 @@ internal sealed class RecordingLog : ILogger, ILoggerFactory
 {
     private readonly ConcurrentQueue<(int Id, string Text)> _lines = new();
 
-    private readonly ConcurrentDictionary<int, TaskCompletionSource<string>> _first = new();
+    private readonly ConcurrentDictionary<int, TaskCompletionSource<string>> _firstLines = new();
 
     /// <summary>Returns a task that completes with the first line logged with this event id.</summary>
-    public Task<string> FirstOf(int id) => Awaited(id).Task;
+    public Task<string> WaitForFirstLineAsync(int id) => GetFirstLineSource(id).Task;
 
-    public IReadOnlyList<string> Of(int id) => [.. _lines.Where(line => line.Id == id).Select(line => line.Text)];
+    public IReadOnlyList<string> GetLines(int id) => [.. _lines.Where(line => line.Id == id).Select(line => line.Text)];
 
     public ILogger CreateLogger(string categoryName) => this;
 
@@ -32,8 +32,8 @@ internal sealed class RecordingLog : ILogger, ILoggerFactory
     {
         var text = formatter(state, exception);
         _lines.Enqueue((eventId.Id, text));
-        Awaited(eventId.Id).TrySetResult(text);
+        GetFirstLineSource(eventId.Id).TrySetResult(text);
     }
 
-    private TaskCompletionSource<string> Awaited(int id) => _first.GetOrAdd(id, static _ => new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously));
+    private TaskCompletionSource<string> GetFirstLineSource(int id) => _firstLines.GetOrAdd(id, static _ => new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously));
 }

@@ -21,18 +21,18 @@ public sealed class TlsTests
     [InlineData("cn", new[] { "a.example" }, "cert:a.example")]
     [InlineData("cn", new[] { "a.example", "spiffe://example/b" }, "cert:spiffe://example/b")]
     [InlineData("cn", new[] { "10.0.0.7" }, "cert:cn")]
-    public async Task The_name_of_a_certificate_is_its_uri_dns_name_or_common_name(string name, string[] alternatives, string identity)
+    public async Task Certificate_identity_is_its_uri_then_its_dns_name_then_its_common_name(string name, string[] alternatives, string identity)
     {
         await using var server = await AccessServer.StartAsync(roles: "read=cert:*");
 
-        var answer = await new AdminService.AdminServiceClient(server.Remote(name, alternatives)).WhoAmIAsync(new WhoAmIRequest());
+        var response = await new AdminService.AdminServiceClient(server.ConnectRemote(name, alternatives)).WhoAmIAsync(new WhoAmIRequest());
 
-        Assert.Equal((identity, Role.Read), (answer.Identity, answer.Role));
+        Assert.Equal((identity, Role.Read), (response.Identity, response.Role));
     }
 
     /// <summary>When a certificate is renewed in place, the modification time of a symbolic link to it does not change. The reload must check the link's target.</summary>
     [Fact]
-    public void Certificates_to_which_links_lead_are_read_again_too()
+    public void Certificates_behind_symbolic_links_are_reloaded_when_renewed()
     {
         var directory = Directory.CreateTempSubdirectory("membership-tls-");
         string Write(string name, string text)
@@ -65,81 +65,81 @@ public sealed class TlsTests
     }
 
     [Fact]
-    public async Task A_client_without_a_certificate_or_with_one_of_another_authority_fails_the_handshake()
+    public async Task Client_without_a_certificate_or_with_one_from_another_CA_fails_the_handshake()
     {
         await using var server = await AccessServer.StartAsync(roles: "admin=cert:*");
         var other = CertificateAuthority.Create("test authority", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));   // same name as the server's CA
-        var foreign = server.Files("foreign", AccessServer.Issue(other, CertificateUse.Client, "ops", []), server.Path("ca.pem"));
+        var foreign = server.WriteTlsFiles("foreign", AccessServer.Issue(other, CertificateUse.Client, "ops", []), server.Path("ca.pem"));
 
-        var strange = await Assert.ThrowsAsync<RpcException>(async () => await WhoAmI(server, foreign));
-        var bare = await Assert.ThrowsAnyAsync<Exception>(() => TalkAsync(server, new SslClientAuthenticationOptions { EnabledSslProtocols = SslProtocols.Tls13 }));
+        var foreignCaFailure = await Assert.ThrowsAsync<RpcException>(async () => await WhoAmI(server, foreign));
+        var noCertificateFailure = await Assert.ThrowsAnyAsync<Exception>(() => HandshakeAndReadAsync(server, new SslClientAuthenticationOptions { EnabledSslProtocols = SslProtocols.Tls13 }));
 
-        Assert.True(strange.StatusCode is StatusCode.Unavailable or StatusCode.Unauthenticated, strange.ToString());
-        Assert.True(bare is IOException or AuthenticationException, bare.ToString());
-        var refusals = server.Log.Of(6055);
-        Assert.Contains(refusals, line => line.Contains("its certificate (CN=ops) is not valid", StringComparison.Ordinal));
-        Assert.Contains(refusals, line => line.Contains("it has no certificate", StringComparison.Ordinal));
+        Assert.True(foreignCaFailure.StatusCode is StatusCode.Unavailable or StatusCode.Unauthenticated, foreignCaFailure.ToString());
+        Assert.True(noCertificateFailure is IOException or AuthenticationException, noCertificateFailure.ToString());
+        var rejections = server.Log.GetLines(6055);
+        Assert.Contains(rejections, line => line.Contains("its certificate (CN=ops) is not valid", StringComparison.Ordinal));
+        Assert.Contains(rejections, line => line.Contains("it has no certificate", StringComparison.Ordinal));
         Assert.Equal(0, server.Control.DeniedCount);
     }
 
     [Fact]
-    public async Task A_certificate_that_has_ended_or_is_not_for_clients_fails_the_handshake()
+    public async Task Expired_or_non_client_certificate_fails_the_handshake()
     {
         await using var server = await AccessServer.StartAsync(roles: "admin=cert:*");
         using var signer = X509Certificate2.CreateFromPem(server.Authority.CertificatePem, server.Authority.KeyPem);
-        var ended = CertificateAuthority.Issue(signer, CertificateUse.Client, "ended", [], DateTimeOffset.UtcNow, TimeSpan.FromMinutes(-1));
-        var lone = CertificateAuthority.Create("self", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
+        var expired = CertificateAuthority.Issue(signer, CertificateUse.Client, "ended", [], DateTimeOffset.UtcNow, TimeSpan.FromMinutes(-1));
+        var selfSigned = CertificateAuthority.Create("self", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
 
-        foreach (var (name, issued) in new[] { ("ended", ended), ("self", lone) })
+        foreach (var (name, issued) in new[] { ("ended", expired), ("self", selfSigned) })
         {
-            var failure = await Assert.ThrowsAsync<RpcException>(async () => await WhoAmI(server, server.Files(name, issued, server.Path("ca.pem"))));
+            var failure = await Assert.ThrowsAsync<RpcException>(async () => await WhoAmI(server, server.WriteTlsFiles(name, issued, server.Path("ca.pem"))));
             Assert.True(failure.StatusCode is StatusCode.Unavailable or StatusCode.Unauthenticated, failure.ToString());
         }
     }
 
     [Fact]
-    public async Task Tls_of_before_1_3_is_refused()
+    public async Task Tls_versions_before_1_3_are_rejected()
     {
         await using var server = await AccessServer.StartAsync(roles: "admin=cert:*");
-        var files = server.ClientFiles("old");
+        var files = server.IssueClientFiles("old");
         using var certificate = X509Certificate2.CreateFromPemFile(files.Certificate, files.Key);
 
-        await Assert.ThrowsAnyAsync<Exception>(() => TalkAsync(server, new SslClientAuthenticationOptions { EnabledSslProtocols = SslProtocols.Tls12, ClientCertificates = [certificate] }));
-        await TalkAsync(server, new SslClientAuthenticationOptions { EnabledSslProtocols = SslProtocols.Tls13, ClientCertificates = [certificate], ApplicationProtocols = [SslApplicationProtocol.Http2] });
+        await Assert.ThrowsAnyAsync<Exception>(() => HandshakeAndReadAsync(server, new SslClientAuthenticationOptions { EnabledSslProtocols = SslProtocols.Tls12, ClientCertificates = [certificate] }));
+        await HandshakeAndReadAsync(server, new SslClientAuthenticationOptions { EnabledSslProtocols = SslProtocols.Tls13, ClientCertificates = [certificate], ApplicationProtocols = [SslApplicationProtocol.Http2] });
     }
 
     [Fact]
-    public async Task A_client_does_not_talk_to_a_server_of_another_authority_name_or_purpose()
+    public async Task Client_rejects_a_server_certificate_with_the_wrong_CA_host_name_or_usage()
     {
         await using var server = await AccessServer.StartAsync(roles: "admin=cert:*");
-        var good = server.ClientFiles("c");
+        var good = server.IssueClientFiles("c");
         var other = CertificateAuthority.Create("other", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
         server.Write("other.pem", other.CertificatePem);
 
         var authority = await Assert.ThrowsAsync<RpcException>(async () => await WhoAmI(server, good with { Authorities = server.Path("other.pem") }));
-        Replace(server, CertificateUse.Node, ["another.host"]);
+        ReplaceServerCertificate(server, CertificateUse.Node, ["another.host"]);
         var name = await Assert.ThrowsAsync<RpcException>(async () => await WhoAmI(server, good));
-        Replace(server, CertificateUse.Client, ["127.0.0.1"]);
+        ReplaceServerCertificate(server, CertificateUse.Client, ["127.0.0.1"]);
         var purpose = await Assert.ThrowsAsync<RpcException>(async () => await WhoAmI(server, good));
-        Replace(server, CertificateUse.Node, ["127.0.0.1"]);
+        ReplaceServerCertificate(server, CertificateUse.Node, ["127.0.0.1"]);
         await WhoAmI(server, good);
 
         Assert.Equal([StatusCode.Unauthenticated, StatusCode.Unauthenticated, StatusCode.Unauthenticated], [authority.StatusCode, name.StatusCode, purpose.StatusCode]);
     }
 
     [Fact]
-    public async Task Certificates_of_the_server_rotate_while_calls_go_on_and_bad_files_change_nothing()
+    public async Task Server_certificate_rotates_without_ending_calls_and_invalid_files_are_ignored()
     {
         await using var server = await AccessServer.StartAsync(roles: "admin=cert:*");
-        var files = server.ClientFiles("c");
-        using var running = new MembershipService.MembershipServiceClient(server.Remote(files)).WatchViews(new WatchViewsRequest());
+        var files = server.IssueClientFiles("c");
+        using var running = new MembershipService.MembershipServiceClient(server.ConnectRemote(files)).WatchViews(new WatchViewsRequest());
         Assert.True(await running.ResponseStream.MoveNext(CancellationToken.None));
 
-        var before = await ServerSerialAsync(server, files);
-        Replace(server, CertificateUse.Node, ["127.0.0.1"]);
-        var after = await ServerSerialAsync(server, files);
+        var before = await GetServerSerialNumberAsync(server, files);
+        ReplaceServerCertificate(server, CertificateUse.Node, ["127.0.0.1"]);
+        var after = await GetServerSerialNumberAsync(server, files);
         server.Write("node.pem", "garbage");
-        var garbled = await ServerSerialAsync(server, files);
+        var garbled = await GetServerSerialNumberAsync(server, files);
 
         Assert.NotEqual(before, after);
         Assert.Equal(after, garbled);
@@ -147,33 +147,33 @@ public sealed class TlsTests
     }
 
     [Fact]
-    public async Task Taking_an_authority_away_cuts_those_it_vouched_for_and_nobody_else()
+    public async Task Removing_a_CA_disconnects_only_the_clients_whose_certificates_it_signed()
     {
         await using var server = await AccessServer.StartAsync(roles: "admin=cert:*");
         var second = CertificateAuthority.Create("second", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
         server.Write("both.pem", server.Authority.CertificatePem + second.CertificatePem);
         server.Write("ca.pem", server.Authority.CertificatePem + second.CertificatePem);
         server.Listener.Refresh();
-        using var first = Watch(server, server.ClientFiles("first") with { Authorities = server.Path("both.pem") });
-        using var other = Watch(server, server.Files("other", AccessServer.Issue(second, CertificateUse.Client, "other", []), server.Path("both.pem")));
+        using var first = Watch(server, server.IssueClientFiles("first") with { Authorities = server.Path("both.pem") });
+        using var other = Watch(server, server.WriteTlsFiles("other", AccessServer.Issue(second, CertificateUse.Client, "other", []), server.Path("both.pem")));
         Assert.True(await first.ResponseStream.MoveNext(CancellationToken.None));
         Assert.True(await other.ResponseStream.MoveNext(CancellationToken.None));
 
         server.Write("ca.pem", server.Authority.CertificatePem);
         server.Listener.Refresh();
 
-        await Assert.ThrowsAsync<RpcException>(() => other.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(AccessServer.Patience));
+        await Assert.ThrowsAsync<RpcException>(() => other.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(AccessServer.WaitTimeout));
         Assert.False(first.ResponseStream.MoveNext(CancellationToken.None).IsCompleted);
-        Assert.Contains(server.Log.Of(6055), line => line.Contains("is no longer signed by a trusted CA", StringComparison.Ordinal));
+        Assert.Contains(server.Log.GetLines(6055), line => line.Contains("is no longer signed by a trusted CA", StringComparison.Ordinal));
     }
 
     [Fact]
-    public async Task A_connection_with_the_certificate_of_an_authority_in_between_stays()
+    public async Task Client_certified_by_an_intermediate_CA_stays_connected_after_a_reload()
     {
         await using var server = await AccessServer.StartAsync(roles: "admin=cert:*");
-        var (root, between, leaf) = IssueThrough();
+        var (root, intermediate, leaf) = IssueWithIntermediateCa();
         server.Write("ca.pem", server.Authority.CertificatePem + root.ExportCertificatePem() + "\n");
-        var files = server.Files("leaf", leaf with { CertificatePem = leaf.CertificatePem + between.CertificatePem }, server.Path("ca.pem"));
+        var files = server.WriteTlsFiles("leaf", leaf with { CertificatePem = leaf.CertificatePem + intermediate.CertificatePem }, server.Path("ca.pem"));
         using var watch = Watch(server, files);
         Assert.True(await watch.ResponseStream.MoveNext(CancellationToken.None));
 
@@ -181,20 +181,20 @@ public sealed class TlsTests
 
         Assert.Equal(Role.Admin, (await WhoAmI(server, files)).Role);
         Assert.False(watch.ResponseStream.MoveNext(CancellationToken.None).IsCompleted);
-        Assert.DoesNotContain(server.Log.Of(6055), static line => line.Contains("no longer signed by a trusted CA", StringComparison.Ordinal));
+        Assert.DoesNotContain(server.Log.GetLines(6055), static line => line.Contains("no longer signed by a trusted CA", StringComparison.Ordinal));
     }
 
-    private static (X509Certificate2 Root, IssuedCertificate Between, IssuedCertificate Leaf) IssueThrough()
+    private static (X509Certificate2 Root, IssuedCertificate Between, IssuedCertificate Leaf) IssueWithIntermediateCa()
     {
         using var rootKey = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var root = AuthorityRequest("CN=root", rootKey).CreateSelfSigned(DateTimeOffset.UtcNow.AddMinutes(-1), DateTimeOffset.UtcNow.AddHours(1));
-        using var signed = AuthorityRequest("CN=between", key).Create(root, DateTimeOffset.UtcNow.AddMinutes(-1), DateTimeOffset.UtcNow.AddMinutes(50), [7]);
-        var between = CertificateAuthority.Create("any", DateTimeOffset.UtcNow, TimeSpan.FromDays(1)) with { CertificatePem = signed.ExportCertificatePem() + "\n", KeyPem = key.ExportPkcs8PrivateKeyPem() };
-        return (root, between, AccessServer.Issue(between, CertificateUse.Client, "leaf", [], TimeSpan.FromMinutes(10)));
+        var root = CreateCaRequest("CN=root", rootKey).CreateSelfSigned(DateTimeOffset.UtcNow.AddMinutes(-1), DateTimeOffset.UtcNow.AddHours(1));
+        using var signed = CreateCaRequest("CN=between", key).Create(root, DateTimeOffset.UtcNow.AddMinutes(-1), DateTimeOffset.UtcNow.AddMinutes(50), [7]);
+        var intermediate = CertificateAuthority.Create("any", DateTimeOffset.UtcNow, TimeSpan.FromDays(1)) with { CertificatePem = signed.ExportCertificatePem() + "\n", KeyPem = key.ExportPkcs8PrivateKeyPem() };
+        return (root, intermediate, AccessServer.Issue(intermediate, CertificateUse.Client, "leaf", [], TimeSpan.FromMinutes(10)));
     }
 
-    private static CertificateRequest AuthorityRequest(string name, ECDsa key)
+    private static CertificateRequest CreateCaRequest(string name, ECDsa key)
     {
         var request = new CertificateRequest(name, key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
@@ -210,147 +210,147 @@ public sealed class TlsTests
     [InlineData("[fd00::]/64:7801", "[::]:7801", "fd00::/64")]
     [InlineData("198.51.100.9:7801", "198.51.100.9:7801", null)]         // can be bound before the host has the address
     [InlineData("0.0.0.0:7801", "0.0.0.0:7801", null)]
-    public void A_network_in_which_the_machine_has_no_address_yet_is_awaited(string tcp, string at, string? awaited)
+    public void Listener_waits_for_an_address_if_the_host_has_none_in_the_configured_network(string tcp, string at, string? awaited)
     {
-        var place = TcpListenAddress.Resolve(tcp, [IPAddress.Parse("10.0.0.1")], [IPAddress.Parse("10.0.0.0"), IPAddress.Parse("192.0.2.8"), IPAddress.Parse("192.0.2.7")]);
+        var listenAddress = TcpListenAddress.Resolve(tcp, [IPAddress.Parse("10.0.0.1")], [IPAddress.Parse("10.0.0.0"), IPAddress.Parse("192.0.2.8"), IPAddress.Parse("192.0.2.7")]);
 
-        Assert.Equal((at, awaited), (place.At.ToString(), place.Awaited?.ToString()));
+        Assert.Equal((at, awaited), (listenAddress.At.ToString(), listenAddress.Awaited?.ToString()));
     }
 
     [Fact]
-    public async Task Who_awaits_an_address_serves_nobody_at_another_one()
+    public async Task Listener_waiting_for_an_address_rejects_connections_to_addresses_outside_its_network()
     {
         await using var server = await AccessServer.StartAsync(within: IPNetwork.Parse("127.0.0.1/32"), roles: "read=cert:*");
-        var files = server.ClientFiles("c");
+        var files = server.IssueClientFiles("c");
 
-        var served = await new AdminService.AdminServiceClient(server.Remote(files, "127.0.0.1")).WhoAmIAsync(new WhoAmIRequest());
-        var refused = await Assert.ThrowsAsync<RpcException>(async () => await new AdminService.AdminServiceClient(server.Remote(files, "127.0.0.2")).WhoAmIAsync(new WhoAmIRequest()));
+        var served = await new AdminService.AdminServiceClient(server.ConnectRemote(files, "127.0.0.1")).WhoAmIAsync(new WhoAmIRequest());
+        var refused = await Assert.ThrowsAsync<RpcException>(async () => await new AdminService.AdminServiceClient(server.ConnectRemote(files, "127.0.0.2")).WhoAmIAsync(new WhoAmIRequest()));
 
         Assert.Equal((Role.Read, StatusCode.Unavailable), (served.Role, refused.StatusCode));
-        Assert.Contains(server.Log.Of(6055), line => line.Contains("the local address 127.0.0.2 is outside the configured network", StringComparison.Ordinal));
+        Assert.Contains(server.Log.GetLines(6055), line => line.Contains("the local address 127.0.0.2 is outside the configured network", StringComparison.Ordinal));
     }
 
     [Fact]
-    public async Task Connections_beyond_the_limit_of_a_source_are_refused_and_those_within_go_on()
+    public async Task Connections_over_the_per_source_limit_are_rejected_and_existing_ones_stay_open()
     {
         await using var server = await AccessServer.StartAsync(new ConnectionLimits(10, 2), roles: "read=cert:*");
-        using var first = Watch(server, server.ClientFiles("c"));
+        using var first = Watch(server, server.IssueClientFiles("c"));
         Assert.True(await first.ResponseStream.MoveNext(CancellationToken.None));
         using var idle = new TcpClient();
         await idle.ConnectAsync(server.TcpAddress.Host, server.TcpAddress.Port);   // never starts the TLS handshake, but counts towards the limit
 
-        var failure = await EventuallyFailsAsync(() => WhoAmI(server, server.ClientFiles("d")));
+        var failure = await EventuallyFailsAsync(() => WhoAmI(server, server.IssueClientFiles("d")));
 
         Assert.Equal(StatusCode.Unavailable, failure.StatusCode);
-        Assert.Contains(server.Log.Of(6055), line => line.Contains("the per-source limit", StringComparison.Ordinal));
-        Assert.Equal(Role.Admin, (await new AdminService.AdminServiceClient(server.Local()).WhoAmIAsync(new WhoAmIRequest())).Role);
+        Assert.Contains(server.Log.GetLines(6055), line => line.Contains("the per-source limit", StringComparison.Ordinal));
+        Assert.Equal(Role.Admin, (await new AdminService.AdminServiceClient(server.ConnectLocal()).WhoAmIAsync(new WhoAmIRequest())).Role);
         Assert.False(first.ResponseStream.MoveNext(CancellationToken.None).IsCompleted);
     }
 
     /// <summary>This test takes five seconds of real time. Kestrel measures the timeout, so a fake clock cannot shorten it.</summary>
     [Fact]
-    public async Task Who_connects_and_says_nothing_is_cut_off()
+    public async Task Client_that_connects_and_sends_nothing_is_disconnected()
     {
         await using var server = await AccessServer.StartAsync(roles: "read=cert:*");
         using var silent = new TcpClient();
         await silent.ConnectAsync(server.TcpAddress.Host, server.TcpAddress.Port);
 
-        var read = await silent.GetStream().ReadAsync(new byte[1]).AsTask().WaitAsync(AccessServer.Patience);
+        var read = await silent.GetStream().ReadAsync(new byte[1]).AsTask().WaitAsync(AccessServer.WaitTimeout);
 
         Assert.Equal(0, read);
     }
 
     /// <summary>This test takes five seconds of real time. The kernel measures the timeout, so a fake clock cannot shorten it.</summary>
     [Fact]
-    public async Task Who_asks_for_a_long_stream_and_never_reads_it_is_cut_off_within_five_seconds()
+    public async Task Client_that_never_reads_a_long_stream_is_disconnected_after_the_timeout()
     {
         await using var server = await AccessServer.StartAsync(roles: "app=cert:*");
-        var files = server.ClientFiles("deaf");
-        await using var deaf = await TlsChannel.ConnectAsync(server.TcpAddress, files, CancellationToken.None);
+        var files = server.IssueClientFiles("deaf");
+        await using var nonReadingClient = await TlsChannel.ConnectAsync(server.TcpAddress, files, CancellationToken.None);
 
-        await deaf.WriteAsync(RawHttp2.Call("/membership.v1.MembershipService/Subscribe"));
-        await server.Services.FloodBegan.WaitAsync(AccessServer.Patience);
-        var from = Stopwatch.GetTimestamp();
-        await server.Services.FloodEnded.WaitAsync(AccessServer.Patience);
+        await nonReadingClient.WriteAsync(RawHttp2.EncodeCall("/membership.v1.MembershipService/Subscribe"));
+        await server.Services.FloodBegan.WaitAsync(AccessServer.WaitTimeout);
+        var startedAt = Stopwatch.GetTimestamp();
+        await server.Services.FloodEnded.WaitAsync(AccessServer.WaitTimeout);
         await EventuallyAsync(() => server.Listener.Count == 0);   // the connection is cleaned up shortly afterwards
 
-        Assert.True(Stopwatch.GetElapsedTime(from) >= HalfOpenConnections.CutAfter / 2);
+        Assert.True(Stopwatch.GetElapsedTime(startedAt) >= HalfOpenConnections.CutAfter / 2);
     }
 
     [Fact]
-    public void Unusable_files_are_named_with_the_remedy()
+    public void Errors_for_unusable_tls_files_state_the_problem_and_the_fix()
     {
         var directory = Directory.CreateTempSubdirectory("membership-tls-").FullName;
         var authority = CertificateAuthority.Create("a", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
-        var stranger = CertificateAuthority.Create("b", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
+        var otherAuthority = CertificateAuthority.Create("b", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
         var files = new TlsFiles { Authorities = Path.Combine(directory, "ca"), Certificate = Path.Combine(directory, "cert"), Key = Path.Combine(directory, "key") };
 
-        Assert.Contains("does not exist. Create it with mbr ca issue", Refused(), StringComparison.Ordinal);
+        Assert.Contains("does not exist. Create it with mbr ca issue", GetLoadError(), StringComparison.Ordinal);
         File.WriteAllText(files.Authorities, "nothing");
-        Assert.Contains("contains no PEM certificate", Refused(), StringComparison.Ordinal);
-        File.WriteAllText(files.Authorities, IssueThrough().Between.CertificatePem);
-        Assert.Contains("contains only intermediate CA certificates", Refused(), StringComparison.Ordinal);
+        Assert.Contains("contains no PEM certificate", GetLoadError(), StringComparison.Ordinal);
+        File.WriteAllText(files.Authorities, IssueWithIntermediateCa().Between.CertificatePem);
+        Assert.Contains("contains only intermediate CA certificates", GetLoadError(), StringComparison.Ordinal);
         File.WriteAllText(files.Authorities, authority.CertificatePem);
         File.WriteAllText(files.Certificate, authority.CertificatePem);
         File.WriteAllText(files.Key, authority.KeyPem);
         File.SetUnixFileMode(files.Key, UnixFileMode.UserRead | UnixFileMode.GroupRead);
-        Assert.Contains($"Run: chmod 0600 {files.Key}", Refused(), StringComparison.Ordinal);
+        Assert.Contains($"Run: chmod 0600 {files.Key}", GetLoadError(), StringComparison.Ordinal);
         File.SetUnixFileMode(files.Key, UnixFileMode.UserRead | UnixFileMode.UserWrite);
         TlsIdentity.Load(files);
-        File.WriteAllText(files.Key, stranger.KeyPem);
-        Assert.Contains("is not the PEM private key", Refused(), StringComparison.Ordinal);
+        File.WriteAllText(files.Key, otherAuthority.KeyPem);
+        Assert.Contains("is not the PEM private key", GetLoadError(), StringComparison.Ordinal);
         Directory.Delete(directory, true);
 
-        string Refused() => Assert.Throws<TlsFileException>(() => TlsIdentity.Load(files)).Message;
+        string GetLoadError() => Assert.Throws<TlsFileException>(() => TlsIdentity.Load(files)).Message;
     }
 
     private static async Task<WhoAmIResponse> WhoAmI(AccessServer server, TlsFiles files)
     {
         using var channel = TlsChannel.Open(server.TcpAddress, files);
-        using var limit = new CancellationTokenSource(AccessServer.Patience);
-        return await new AdminService.AdminServiceClient(channel).WhoAmIAsync(new WhoAmIRequest(), cancellationToken: limit.Token);
+        using var timeout = new CancellationTokenSource(AccessServer.WaitTimeout);
+        return await new AdminService.AdminServiceClient(channel).WhoAmIAsync(new WhoAmIRequest(), cancellationToken: timeout.Token);
     }
 
     private static AsyncServerStreamingCall<WatchViewsResponse> Watch(AccessServer server, TlsFiles files) =>
-        new MembershipService.MembershipServiceClient(server.Remote(files)).WatchViews(new WatchViewsRequest());
+        new MembershipService.MembershipServiceClient(server.ConnectRemote(files)).WatchViews(new WatchViewsRequest());
 
-    private static void Replace(AccessServer server, CertificateUse use, string[] alternatives)
+    private static void ReplaceServerCertificate(AccessServer server, CertificateUse use, string[] alternatives)
     {
         var issued = server.Issue(use, "n1", alternatives);
         server.Write("node.key", issued.KeyPem);
         server.Write("node.pem", issued.CertificatePem);
     }
 
-    private static async Task<string> ServerSerialAsync(AccessServer server, TlsFiles files)
+    private static async Task<string> GetServerSerialNumberAsync(AccessServer server, TlsFiles files)
     {
         await using var stream = await TlsChannel.ConnectAsync(server.TcpAddress, files, CancellationToken.None);
         return stream.RemoteCertificate!.GetSerialNumberString();   // not null, because the handshake succeeded
     }
 
     // In TLS 1.3 the client finishes its handshake before the server checks the client certificate. A rejection therefore shows only on the first read.
-    private static async Task TalkAsync(AccessServer server, SslClientAuthenticationOptions options)
+    private static async Task HandshakeAndReadAsync(AccessServer server, SslClientAuthenticationOptions options)
     {
         using var client = new TcpClient();
         await client.ConnectAsync(server.TcpAddress.Host, server.TcpAddress.Port);
         await using var stream = new SslStream(client.GetStream(), false, (_, certificate, _, _) => certificate is not null); // this test does not verify the server's certificate
         options.TargetHost = "127.0.0.1";
-        await stream.AuthenticateAsClientAsync(options).WaitAsync(AccessServer.Patience);
+        await stream.AuthenticateAsClientAsync(options).WaitAsync(AccessServer.WaitTimeout);
         await stream.WriteAsync("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0"u8.ToArray());
-        if (await stream.ReadAsync(new byte[9]).AsTask().WaitAsync(AccessServer.Patience) == 0) throw new IOException("the server closed the connection");
+        if (await stream.ReadAsync(new byte[9]).AsTask().WaitAsync(AccessServer.WaitTimeout) == 0) throw new IOException("the server closed the connection");
     }
 
     private static async Task EventuallyAsync(Func<bool> condition)
     {
-        using var limit = new CancellationTokenSource(AccessServer.Patience);
-        while (!condition()) await Task.Delay(20, limit.Token);
+        using var timeout = new CancellationTokenSource(AccessServer.WaitTimeout);
+        while (!condition()) await Task.Delay(20, timeout.Token);
     }
 
     private static async Task<RpcException> EventuallyFailsAsync(Func<Task<WhoAmIResponse>> call)
     {
-        using var limit = new CancellationTokenSource(AccessServer.Patience);
+        using var timeout = new CancellationTokenSource(AccessServer.WaitTimeout);
         while (true)
         {
-            limit.Token.ThrowIfCancellationRequested();
+            timeout.Token.ThrowIfCancellationRequested();
             try
             {
                 await call();

@@ -7,7 +7,7 @@ namespace Membership.Daemon.Tests.Configuration;
 /// <summary>Tests how <c>--check-config</c> validates the locally installed fence agents and their secret files.</summary>
 public sealed class AgentCheckTests : IDisposable
 {
-    private static readonly string StandIn = Path.GetFullPath("../../../support/StandIns/fence_standin", Folder());
+    private static readonly string FakeAgent = Path.GetFullPath("../../../support/StandIns/fence_standin", GetSourceDirectory());
 
     private readonly string _folder = Directory.CreateTempSubdirectory("membership-agents-").FullName;
 
@@ -18,12 +18,12 @@ public sealed class AgentCheckTests : IDisposable
     [InlineData("ipaddr: a, port: 1, state_dir: /s")]
     [InlineData("ip: a, plugg: 1, state_dir: /s", "8:7: nodes[0].fence.plug is missing. AGENT requires this parameter.", "11:14: nodes[0].fence.plugg is not a parameter of AGENT. Did you mean plug?")]
     [InlineData("ip: a, plug: 1, state_dir: /s, zzz: 1", "13:12: nodes[0].fence.zzz is not a parameter of AGENT. List its parameters with: AGENT -o metadata")]
-    public async Task Parameters_are_held_against_what_the_agent_says_of_itself(string words, params string[] expected)
+    public async Task Device_parameters_are_validated_against_the_agents_metadata(string parameters, params string[] expected)
     {
-        var (code, errors) = await CheckAsync(StandIn, words);
+        var (code, errors) = await CheckAsync(FakeAgent, parameters);
 
         Assert.Equal(expected.Length == 0 ? 0 : ExitCode.Configuration, code);
-        Assert.Equal(expected.Select(static line => $"m.yaml:{line.Replace("AGENT", StandIn, StringComparison.Ordinal)}"), Lines(errors));
+        Assert.Equal(expected.Select(static line => $"m.yaml:{line.Replace("AGENT", FakeAgent, StringComparison.Ordinal)}"), Lines(errors));
     }
 
     [Theory]
@@ -33,49 +33,49 @@ public sealed class AgentCheckTests : IDisposable
     [InlineData("#!/bin/sh\nexec head -c 100000000 /dev/zero\n", 0, "because it prints more than 256KiB.")]
     [InlineData("#!/no/such/python\n", 0, "because it cannot be started: ")]
     [InlineData(null, 0, "which is not installed on this host. Copy it to each node. (warning)")]
-    public async Task An_agent_that_says_nothing_useful_is_named_and_does_not_make_the_file_wrong(string? script, int code, string expected)
+    public async Task Unreadable_agent_metadata_is_a_warning_but_a_missing_status_action_is_an_error(string? script, int code, string expected)
     {
         var agent = Path.Combine(_folder, "agent");
-        if (script is not null) Write(agent, script);
+        if (script is not null) WriteScript(agent, script);
 
-        var (ended, errors) = await CheckAsync(agent, "ip: a");
+        var (exitCode, errors) = await CheckAsync(agent, "ip: a");
 
-        Assert.Equal(code, ended);
+        Assert.Equal(code, exitCode);
         Assert.Contains(expected, Assert.Single(Lines(errors)), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task An_agent_that_hangs_is_killed_with_what_it_started()
+    public async Task Hanging_agent_is_killed_together_with_its_child_processes()
     {
         var (agent, child) = (Path.Combine(_folder, "agent"), Path.Combine(_folder, "child"));
-        Write(agent, $"#!/bin/sh\nsleep 1000 &\necho $! >{child}.new\nmv {child}.new {child}\nwait\n");
-        var file = ConfigurationReader.Read("m.yaml", System.Text.Encoding.UTF8.GetBytes(Text(agent, "ip: a")), null).Configuration;
+        WriteScript(agent, $"#!/bin/sh\nsleep 1000 &\necho $! >{child}.new\nmv {child}.new {child}\nwait\n");
+        var file = ConfigurationReader.Read("m.yaml", System.Text.Encoding.UTF8.GetBytes(BuildConfiguration(agent, "ip: a")), null).Configuration;
         Assert.NotNull(file);
 
-        var answer = (await AgentMetadataQuery.QueryAsync(file, TimeSpan.FromSeconds(2)))[agent];
+        var result = (await AgentMetadataQuery.QueryAsync(file, TimeSpan.FromSeconds(2)))[agent];
 
-        Assert.Equal((true, "did not respond within 2s"), (answer.IsInstalled, answer.Problem));
+        Assert.Equal((true, "did not respond within 2s"), (result.IsInstalled, result.Problem));
         var id = File.ReadAllText(child).Trim();
         Assert.True(!File.Exists($"/proc/{id}/stat") || File.ReadAllText($"/proc/{id}/stat").Contains(") Z ", StringComparison.Ordinal), "the agent's child process is still running");
     }
 
     [Fact]
-    public async Task A_file_with_a_password_is_closed_to_others()
+    public async Task Missing_secret_file_or_one_that_others_can_read_is_reported()
     {
         var secret = Path.Combine(_folder, "ipmi.secret");
-        const string Words = "ip: a, plug: 1, state_dir: /s, secret_file: ipmi.secret";
+        const string Parameters = "ip: a, plug: 1, state_dir: /s, secret_file: ipmi.secret";
 
-        Assert.Contains("does not exist on this host, so this node cannot use the device", (await CheckAsync(StandIn, Words)).Errors, StringComparison.Ordinal);
+        Assert.Contains("does not exist on this host, so this node cannot use the device", (await CheckAsync(FakeAgent, Parameters)).Errors, StringComparison.Ordinal);
         File.WriteAllText(secret, "hunter2\n");
         File.SetUnixFileMode(secret, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead);
-        var (code, errors) = await CheckAsync(StandIn, Words);
+        var (code, errors) = await CheckAsync(FakeAgent, Parameters);
         Assert.Equal(ExitCode.Configuration, code);
         Assert.Equal([$"{secret}: the fence device's secret file has mode 0640, which gives other users access to it. Run: chmod 0600 {secret}"], Lines(errors));
         File.SetUnixFileMode(secret, UnixFileMode.UserRead | UnixFileMode.UserWrite);
-        Assert.Equal((0, ""), await CheckAsync(StandIn, Words));
+        Assert.Equal((0, ""), await CheckAsync(FakeAgent, Parameters));
     }
 
-    private static string Text(string agent, string words) => $"""
+    private static string BuildConfiguration(string agent, string parameters) => $"""
         cluster: web
         key_file: web.key
         nodes:
@@ -85,14 +85,14 @@ public sealed class AgentCheckTests : IDisposable
             fence:
               agent: {agent}
               cuts: power
-              {words.Replace(", ", "\n      ", StringComparison.Ordinal)}
+              {parameters.Replace(", ", "\n      ", StringComparison.Ordinal)}
         """;
 
     // Omits the warning about the missing key file, which is irrelevant to these tests.
-    private async Task<(int Code, string Errors)> CheckAsync(string agent, string words)
+    private async Task<(int Code, string Errors)> CheckAsync(string agent, string parameters)
     {
         var file = Path.Combine(_folder, "m.yaml");
-        File.WriteAllText(file, Text(agent, words));
+        File.WriteAllText(file, BuildConfiguration(agent, parameters));
         using var errors = new StringWriter();
         var code = await ConfigurationCheck.RunAsync(CommandLine.Parse(["--check-config", file]), TextWriter.Null, errors);
         return (code, string.Concat(errors.ToString().Split('\n').Where(static line => line.Length > 0 && !line.Contains("the key file does not exist", StringComparison.Ordinal)).Select(static line => line + "\n")));
@@ -100,11 +100,11 @@ public sealed class AgentCheckTests : IDisposable
 
     private string[] Lines(string errors) => [.. errors.Replace($"{_folder}/m.yaml", "m.yaml", StringComparison.Ordinal).Split('\n', StringSplitOptions.RemoveEmptyEntries)];
 
-    private static void Write(string file, string script)
+    private static void WriteScript(string file, string script)
     {
         File.WriteAllText(file, script);
         File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
     }
 
-    private static string Folder([CallerFilePath] string file = "") => Path.GetDirectoryName(file)!;   // a source file path always has a directory
+    private static string GetSourceDirectory([CallerFilePath] string file = "") => Path.GetDirectoryName(file)!;   // a source file path always has a directory
 }

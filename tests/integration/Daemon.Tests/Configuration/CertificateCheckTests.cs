@@ -14,7 +14,7 @@ public sealed class CertificateCheckTests : IDisposable
     [Theory]
     [InlineData("api: { tcp: \"10.0.0.0/24:7801\", tls: { ca: ca.pem, certificate: node.pem, key: node.key } }", "remote clients will be rejected")]
     [InlineData("quorum: { witness: { address: \"w:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key } }", "the witness will reject this node")]
-    public async Task Certificates_that_are_missing_or_have_ended_are_warned_about_wherever_they_are_needed(string section, string then)
+    public async Task Missing_or_expired_api_and_witness_certificates_cause_a_warning(string section, string consequence)
     {
         File.WriteAllText(Path.Combine(_folder, "m.yaml"), $$"""
             cluster: web
@@ -24,10 +24,10 @@ public sealed class CertificateCheckTests : IDisposable
             """);
 
         Assert.Equal(3, (await CheckAsync()).Split("does not exist on this host. The daemon will not start without it, because").Length - 1);
-        Write(TimeSpan.FromDays(1));
+        WriteCertificates(TimeSpan.FromDays(1));
         Assert.DoesNotContain(".pem", await CheckAsync(), StringComparison.Ordinal);
-        Write(TimeSpan.FromDays(-1));
-        Assert.Contains($", so {then}. Issue a new certificate with mbr ca issue. (warning)", await CheckAsync(), StringComparison.Ordinal);
+        WriteCertificates(TimeSpan.FromDays(-1));
+        Assert.Contains($", so {consequence}. Issue a new certificate with mbr ca issue. (warning)", await CheckAsync(), StringComparison.Ordinal);
     }
 
     private async Task<string> CheckAsync()
@@ -39,12 +39,12 @@ public sealed class CertificateCheckTests : IDisposable
     }
 
     // The certificate is dated two days ago, so that a negative remaining time gives an expired certificate.
-    private void Write(TimeSpan left)
+    private void WriteCertificates(TimeSpan remaining)
     {
-        var made = CertificateAuthority.Create("a", DateTimeOffset.UtcNow.AddDays(-2), TimeSpan.FromDays(2) + left);
-        File.WriteAllText(Path.Combine(_folder, "ca.pem"), made.CertificatePem);
-        File.WriteAllText(Path.Combine(_folder, "node.pem"), made.CertificatePem);
-        File.WriteAllText(Path.Combine(_folder, "node.key"), made.KeyPem);
+        var authority = CertificateAuthority.Create("a", DateTimeOffset.UtcNow.AddDays(-2), TimeSpan.FromDays(2) + remaining);
+        File.WriteAllText(Path.Combine(_folder, "ca.pem"), authority.CertificatePem);
+        File.WriteAllText(Path.Combine(_folder, "node.pem"), authority.CertificatePem);
+        File.WriteAllText(Path.Combine(_folder, "node.key"), authority.KeyPem);
         File.SetUnixFileMode(Path.Combine(_folder, "node.key"), UnixFileMode.UserRead | UnixFileMode.UserWrite);
     }
 }

@@ -22,9 +22,9 @@ public sealed class ConfigurationTests
         """;
 
     [Fact]
-    public void The_example_of_the_manual_is_read_with_the_defaults_it_leaves_out()
+    public void Example_from_the_manual_is_parsed_with_defaults_for_omitted_keys()
     {
-        var configuration = Good(Example);
+        var configuration = ReadValid(Example);
 
         Assert.Equal("web", configuration.Cluster);
         Assert.Equal("/etc/membership/web.key", configuration.KeyFile);
@@ -36,28 +36,28 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void Scalars_are_read_by_the_type_of_their_field()
+    public void Scalars_are_parsed_according_to_the_type_of_their_field()
     {
-        var configuration = Good(With("  - { name: no, id: 1, links: [10.0.0.1:5405] }\n  - { name: 1.10, id: 2, links: [10.0.0.2:5405] }"));
+        var configuration = ReadValid(WithNodes("  - { name: no, id: 1, links: [10.0.0.1:5405] }\n  - { name: 1.10, id: 2, links: [10.0.0.2:5405] }"));
 
         Assert.Equal(["no", "1.10"], configuration.Nodes.Select(n => n.Name));
     }
 
     [Fact]
     public void A_comment_may_begin_with_tabs() =>
-        Assert.Equal("web", Good(With("\t# the nodes\n  - { name: n1, id: 1, links: [10.0.0.1:5405] }\n \t\t#- { name: n2 }\n\t\n")).Cluster);
+        Assert.Equal("web", ReadValid(WithNodes("\t# the nodes\n  - { name: n1, id: 1, links: [10.0.0.1:5405] }\n \t\t#- { name: n2 }\n\t\n")).Cluster);
 
     [Theory]
     [InlineData("otlp: \"http://10.0.0.9:4318\"", OtlpProtocol.Http)]
     [InlineData("otlp: \"http://10.0.0.9:4317\"", OtlpProtocol.Grpc)]
     [InlineData("otlp: \"http://10.0.0.9:4318\", protocol: grpc", OtlpProtocol.Grpc)]
-    public void A_collector_is_spoken_to_as_its_port_has_it(string telemetry, object protocol) =>
-        Assert.Equal(protocol, Good($"{With("  - { name: n1, id: 1, links: [10.0.0.1:5405] }")}\ntelemetry: {{ {telemetry} }}\n").Telemetry.Protocol);
+    public void Otlp_protocol_defaults_from_the_collector_port(string telemetry, object protocol) =>
+        Assert.Equal(protocol, ReadValid($"{WithNodes("  - { name: n1, id: 1, links: [10.0.0.1:5405] }")}\ntelemetry: {{ {telemetry} }}\n").Telemetry.Protocol);
 
     [Fact]
     public void Json_is_read_even_when_it_is_indented_with_tabs()
     {
-        var configuration = Good("{\n\t\"cluster\":\"web\",\n\t\"key_file\":\"k\",\n\t\"nodes\":[{\"name\":\"n1\",\"id\":1,\"links\":[\"[fd00::1]:5405\"]}]}");
+        var configuration = ReadValid("{\n\t\"cluster\":\"web\",\n\t\"key_file\":\"k\",\n\t\"nodes\":[{\"name\":\"n1\",\"id\":1,\"links\":[\"[fd00::1]:5405\"]}]}");
 
         Assert.Equal("[fd00::1]:5405", configuration.Nodes[0].Links[0].ToString());
     }
@@ -65,18 +65,18 @@ public sealed class ConfigurationTests
     [Theory]
     [InlineData("fast", "timing.consensus timing.link_down timing.profile timing.token")]
     [InlineData("{ token: 1s, consensus: 1500ms, link_down: 600ms }", "timing.consensus")]
-    public void Differences_name_a_profile_only_where_somebody_wrote_one(string timing, string what)
+    public void Differences_include_the_timing_profile_only_if_the_file_names_one(string timing, string expectedSettings)
     {
         var differences = ConfigurationDifferences.Compare(Read(""), Read($"timing: {timing}\n"));
 
-        Assert.Equal(what, string.Join(' ', differences.Select(static each => each.What).Order(StringComparer.Ordinal)));
+        Assert.Equal(expectedSettings, string.Join(' ', differences.Select(static each => each.What).Order(StringComparer.Ordinal)));
 
-        static ClusterConfiguration Read(string more) =>
-            ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes("cluster: web\nkey_file: k\nnodes: [{ name: n1, id: 1, links: [\"10.0.0.1:5405\"] }]\n" + more), null).Configuration!;
+        static ClusterConfiguration Read(string extraYaml) =>
+            ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes("cluster: web\nkey_file: k\nnodes: [{ name: n1, id: 1, links: [\"10.0.0.1:5405\"] }]\n" + extraYaml), null).Configuration!;
     }
 
     [Fact]
-    public void The_profiles_keep_the_relations_that_custom_timing_must_keep()
+    public void Timing_profiles_satisfy_the_constraints_on_custom_timing()
     {
         foreach (var timing in new[] { TimingConfiguration.Fast, TimingConfiguration.Lan, TimingConfiguration.Wan })
         {
@@ -86,9 +86,9 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void Custom_timing_fills_in_what_is_left_out_from_token()
+    public void Custom_timing_derives_omitted_timeouts_from_the_token_timeout()
     {
-        var timing = Good("timing: { token: 500ms }\n" + With(Node)).Timing;
+        var timing = ReadValid("timing: { token: 500ms }\n" + WithNodes(Node)).Timing;
 
         Assert.Equal(("custom", 600.0, 300.0), (timing.Profile, timing.Consensus.TotalMilliseconds, timing.LinkDown.TotalMilliseconds));
     }
@@ -97,8 +97,8 @@ public sealed class ConfigurationTests
     [InlineData("timing: { token: 1000ms }\n", "timing: { token: 1s }\n")]
     [InlineData("# a comment\n", "\n\n")]
     [InlineData("api: { socket: /a }\n", "api: { socket: /b }\n")]
-    public void The_digest_is_taken_over_values_and_not_over_their_spelling(string one, string other) =>
-        Assert.Equal(Good(one + With(Node)).Digest, Good(other + With(Node)).Digest);
+    public void Digest_ignores_formatting_comments_and_node_local_settings(string one, string other) =>
+        Assert.Equal(ReadValid(one + WithNodes(Node)).Digest, ReadValid(other + WithNodes(Node)).Digest);
 
     [Theory]
     [InlineData("timing: fast\n")]
@@ -109,20 +109,20 @@ public sealed class ConfigurationTests
     [InlineData("quorum: { tie_breaker: [n1] }\n")]
     [InlineData("quorum: { last_man_standing_window: 1s }\n")]
     [InlineData("quorum: { expected_votes_tracking: true }\n")]
-    public void The_digest_changes_with_what_must_be_equal_on_all_nodes(string more) =>
-        Assert.NotEqual(Good(With(Node)).Digest, Good(more + With(Node)).Digest);
+    public void Digest_changes_with_settings_that_must_match_on_all_nodes(string extraYaml) =>
+        Assert.NotEqual(ReadValid(WithNodes(Node)).Digest, ReadValid(extraYaml + WithNodes(Node)).Digest);
 
     [Fact]
-    public void A_node_that_is_not_in_the_file_is_told_the_name_it_may_have_meant()
+    public void Error_for_an_unlisted_local_node_suggests_a_configured_name()
     {
         var result = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes(Example), "n4");
 
-        var mistake = Assert.Single(result.Errors);
-        Assert.Equal("m.yaml:6:3: nodes does not include this node, n4; it lists only n1, n3, n2. Add the node, or start with --node n1.", mistake.ToString());
+        var error = Assert.Single(result.Errors);
+        Assert.Equal("m.yaml:6:3: nodes does not include this node, n4; it lists only n1, n3, n2. Add the node, or start with --node n1.", error.ToString());
     }
 
     [Fact]
-    public void A_file_above_one_mebibyte_is_refused_unread()
+    public void File_above_one_mebibyte_is_rejected_without_parsing()
     {
         var result = ConfigurationReader.Read("m.yaml", new byte[YamlReader.FileBytesMax + 1], null);
 
@@ -130,7 +130,7 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void A_byte_that_is_not_utf8_is_named_with_its_place()
+    public void Invalid_utf8_byte_is_reported_with_line_and_column()
     {
         var result = ConfigurationReader.Read("m.yaml", [.. "cluster: web\nkey_file: "u8, 0xff, (byte)'\n'], null);
 
@@ -138,7 +138,7 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void Deep_nesting_ends_early_with_one_mistake()
+    public void Deep_nesting_aborts_parsing_with_a_single_error()
     {
         var result = Read("a: " + new string('[', 200_000));
 
@@ -146,7 +146,7 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void More_than_a_hundred_mistakes_are_counted_and_not_listed()
+    public void Errors_beyond_the_first_hundred_are_counted_but_not_listed()
     {
         var result = Read(string.Concat(Enumerable.Range(0, 300).Select(i => $"zz{i}: 1\n")));
 
@@ -155,14 +155,14 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void Bytes_of_any_kind_are_refused_and_never_throw()
+    public void Randomly_corrupted_file_yields_a_configuration_or_errors_and_never_throws()
     {
         var random = new Random(20);
-        var good = Encoding.UTF8.GetBytes(Example);
+        var valid = Encoding.UTF8.GetBytes(Example);
         for (var run = 0; run < 3000; run++)
         {
-            var bytes = (byte[])good.Clone();
-            for (var change = random.Next(1, 6); change > 0; change--) bytes[random.Next(bytes.Length)] = Hostile[random.Next(Hostile.Length)];
+            var bytes = (byte[])valid.Clone();
+            for (var change = random.Next(1, 6); change > 0; change--) bytes[random.Next(bytes.Length)] = SpecialBytes[random.Next(SpecialBytes.Length)];
             var length = random.Next(2) == 0 ? bytes.Length : random.Next(bytes.Length);
 
             var result = ConfigurationReader.Read("m.yaml", bytes.AsSpan(0, length), "n1");
@@ -172,9 +172,9 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void Effective_values_name_the_derived_timers()
+    public void Effective_configuration_lists_the_derived_timeouts()
     {
-        var text = EffectiveConfiguration.Format(Good(Example));
+        var text = EffectiveConfiguration.Format(ReadValid(Example));
 
         Assert.Contains("derived.token_retransmit = 200ms\n", text, StringComparison.Ordinal);
         Assert.Contains("derived.heartbeat_neighbours = 150ms\n", text, StringComparison.Ordinal);
@@ -182,7 +182,7 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void The_whole_quorum_section_reaches_the_core_and_the_effective_values()
+    public void Quorum_section_is_reflected_in_quorum_options_and_the_effective_configuration()
     {
         var nodes = string.Concat(Enumerable.Range(1, 4).Select(i => $"  - {{ name: n{i}, id: {i}, links: [\"10.0.0.{i}:5405\"] }}\n"));
         const string Quorum = """
@@ -203,7 +203,7 @@ public sealed class ConfigurationTests
 
             """;
 
-        var configuration = Good(Quorum + With(nodes));
+        var configuration = ReadValid(Quorum + WithNodes(nodes));
 
         var options = configuration.QuorumOptions(new NodeId(2));
         Assert.Equal((true, 5UL, true, WitnessAlgorithm.FiftyFiftySplit, 1UL), (options.WaitForAll, options.ExpectedVotes, options.TrackExpectedVotes, options.Witness, options.WitnessVotes));
@@ -219,45 +219,45 @@ public sealed class ConfigurationTests
     }
 
     [Fact]
-    public void Two_node_mode_waits_for_all_unless_told_otherwise()
+    public void Two_node_mode_enables_wait_for_all_by_default()
     {
         var two = Node + "  - { name: n2, id: 2, links: [\"10.0.0.2:5405\"] }\n";
 
-        Assert.True(Good("quorum: { mode: two-node }\n" + With(two)).Quorum.WaitForAll);
-        Assert.False(Good("quorum: { mode: two-node, wait_for_all: false }\n" + With(two)).Quorum.WaitForAll);
-        Assert.False(Good("quorum: { mode: majority }\n" + With(two)).Quorum.WaitForAll);
+        Assert.True(ReadValid("quorum: { mode: two-node }\n" + WithNodes(two)).Quorum.WaitForAll);
+        Assert.False(ReadValid("quorum: { mode: two-node, wait_for_all: false }\n" + WithNodes(two)).Quorum.WaitForAll);
+        Assert.False(ReadValid("quorum: { mode: majority }\n" + WithNodes(two)).Quorum.WaitForAll);
     }
 
     [Fact]
-    public void Two_nodes_without_a_quorum_section_are_warned_about()
+    public void Two_nodes_without_a_quorum_section_cause_a_warning()
     {
         var two = Node + "  - { name: n2, id: 2, links: [\"10.0.0.2:5405\"] }\n";
 
-        var warning = Assert.Single(Read(With(two)).Warnings);
+        var warning = Assert.Single(Read(WithNodes(two)).Warnings);
 
         Assert.Contains("quorum is lost when either node fails", warning.Text, StringComparison.Ordinal);
         Assert.Equal(4, warning.Line);
     }
 
     [Fact]
-    public void A_loopback_address_among_real_ones_is_warned_about()
+    public void Mixing_loopback_and_routable_addresses_causes_a_warning()
     {
         var nodes = Node + "  - { name: n2, id: 2, links: [\"10.0.0.2:5405\"] }\n  - { name: n3, id: 3, links: [\"127.0.0.1:5405\"] }\n";
 
-        var warning = Assert.Single(Read(With(nodes)).Warnings);
+        var warning = Assert.Single(Read(WithNodes(nodes)).Warnings);
 
         Assert.Equal((6, "nodes[2].links[0]"), (warning.Line, warning.Path));
     }
 
-    private static readonly byte[] Hostile = [.. " \t\n:{}[]\"'#&*!|>-,?%@`a1\\\0\u007f"u8];
+    private static readonly byte[] SpecialBytes = [.. " \t\n:{}[]\"'#&*!|>-,?%@`a1\\\0\u007f"u8];
 
     private const string Node = "  - { name: n1, id: 1, links: [\"10.0.0.1:5405\"] }\n";
 
-    private static string With(string nodes) => $"cluster: web\nkey_file: k\nnodes:\n{nodes}\n";
+    private static string WithNodes(string nodes) => $"cluster: web\nkey_file: k\nnodes:\n{nodes}\n";
 
     private static ConfigurationResult Read(string text) => ConfigurationReader.Read("/etc/membership/membership.yaml", Encoding.UTF8.GetBytes(text), null);
 
-    private static ClusterConfiguration Good(string text)
+    private static ClusterConfiguration ReadValid(string text)
     {
         var result = Read(text);
         Assert.Empty(result.Errors.Select(m => m.ToString()));

@@ -12,8 +12,8 @@ namespace Membership.Daemon.Tests.Configuration;
 /// <summary>Tests what <c>config check</c> and the status report about risky fence devices that do not prevent the daemon from starting.</summary>
 public sealed partial class FenceReviewTests : IDisposable
 {
-    private const string Pair = "quorum: { mode: two-node }\n";
-    private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const string TwoNodeQuorum = "quorum: { mode: two-node }\n";
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     private readonly string _folder = Directory.CreateTempSubdirectory("membership-fence-").FullName;
 
@@ -30,11 +30,11 @@ public sealed partial class FenceReviewTests : IDisposable
     [InlineData("power_timeout=2", ", power-timeout: 60", "95s")]
     [InlineData("power_timeout=20", ", power_timeout: 0", "40s")]
     [InlineData("power_timeout=500", "", "600s")]
-    public async Task A_slow_agent_is_reported_with_an_off_within_that_ends_the_warning(string defaults, string more, string expected)
+    public async Task Slow_agent_warning_suggests_an_off_within_that_resolves_it(string defaults, string extraYaml, string expected)
     {
-        var device = $"{Agent(defaults)}, plug: @";
+        var device = $"{WriteAgent(defaults)}, plug: @";
 
-        var (code, lines, problems) = await ReviewAsync(3, $"{{ {device}{more} }}");
+        var (code, lines, problems) = await ReviewAsync(3, $"{{ {device}{extraYaml} }}");
 
         Assert.Equal((0, 3), (code, lines.Length));
         Assert.All(lines, line => Assert.Contains($"Set off_within: {expected} ", line, StringComparison.Ordinal));
@@ -42,29 +42,29 @@ public sealed partial class FenceReviewTests : IDisposable
         var problem = Assert.Single(problems);
         Assert.Equal(("fence-timeout:n1", $"Set off_within: {expected} for this device."), (problem.Id, problem.NextStep));
         Assert.StartsWith("A fence device of each of n1, n2 and n3 may take", problem.Text, StringComparison.Ordinal);
-        await AssertQuietAsync(3, $"{{ {device}{OffWithin().Replace(more, "")}, off_within: {expected} }}");
+        await AssertNoFindingsAsync(3, $"{{ {device}{OffWithin().Replace(extraYaml, "")}, off_within: {expected} }}");
     }
 
     [Theory]
     [InlineData("power_timeout=20", ", power_timeout: 5")]
     [InlineData("power_timeout=NaN power_wait=-1", "")]
     [InlineData("", "")]
-    public Task An_agent_that_is_fast_or_declares_nothing_is_fine_with_three_nodes(string defaults, string more) =>
-        AssertQuietAsync(3, $"{{ {Agent(defaults)}, plug: @{more} }}");
+    public Task Agent_that_is_fast_or_declares_no_timeout_causes_no_warning_with_three_nodes(string defaults, string extraYaml) =>
+        AssertNoFindingsAsync(3, $"{{ {WriteAgent(defaults)}, plug: @{extraYaml} }}");
 
     [Fact]
     public async Task An_absurd_timeout_is_reported_without_overflow()
     {
         var (_, _, problems) = await ReviewAsync(
-            3, $"{{ {Agent($"power_timeout={new string('9', 400)} stonith_status_sleep=99999999999")}, plug: @ }}");
+            3, $"{{ {WriteAgent($"power_timeout={new string('9', 400)} stonith_status_sleep=99999999999")}, plug: @ }}");
 
         Assert.StartsWith("Set off_within: 600s, the maximum", Assert.Single(problems).NextStep, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Outlets_of_one_device_add_up()
+    public async Task Power_off_times_of_outlets_on_one_device_add_up()
     {
-        var device = $"{Agent("power_timeout=20 ip=")}, ip: pdu, off_within: 40s";
+        var device = $"{WriteAgent("power_timeout=20 ip=")}, ip: pdu, off_within: 40s";
 
         var (_, _, problems) = await ReviewAsync(3, $"[[{{ {device}, plug: a@ }}, {{ {device}, plug: b@ }}]]");
 
@@ -72,15 +72,15 @@ public sealed partial class FenceReviewTests : IDisposable
     }
 
     [Fact]
-    public async Task A_pair_has_to_state_the_time_of_an_agent_that_declares_none_and_its_defaults_stay()
+    public async Task Two_nodes_without_a_known_power_off_time_get_a_warning_and_keep_the_default_timeouts()
     {
-        var (code, lines, problems) = await ReviewAsync(2, $"{{ {Agent("")}, plug: @ }}", Pair);
+        var (code, lines, problems) = await ReviewAsync(2, $"{{ {WriteAgent("")}, plug: @ }}", TwoNodeQuorum);
 
         Assert.Equal((0, 2), (code, lines.Length));
         Assert.Contains("both nodes could power each other off. Set off_within: 40s ", lines[0], StringComparison.Ordinal);
         Assert.Equal("fence-timeout:n1", Assert.Single(problems).Id);
-        Assert.Equal((TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(12)), (Started().Nodes[0].MaxFencingTime, Started().Fencing.Delay));
-        await AssertQuietAsync(2, $"{{ {Agent("")}, plug: @, off_within: 10s }}", Pair);
+        Assert.Equal((TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(12)), (LoadConfiguration().Nodes[0].MaxFencingTime, LoadConfiguration().Fencing.Delay));
+        await AssertNoFindingsAsync(2, $"{{ {WriteAgent("")}, plug: @, off_within: 10s }}", TwoNodeQuorum);
     }
 
     [Theory]
@@ -88,27 +88,27 @@ public sealed partial class FenceReviewTests : IDisposable
     [InlineData("network-fencing")]
     [InlineData("missing-as-off")]
     [InlineData("missing_as-off")]
-    public async Task A_parameter_that_falsifies_off_fails_the_check_but_not_the_start(string name)
+    public async Task Parameter_that_can_falsely_report_off_fails_the_check_but_not_startup(string name)
     {
-        var (code, lines, problems) = await ReviewAsync(1, $"{{ {Agent("network_fencing= missing_as_off=")}, {name}: 1 }}");
+        var (code, lines, problems) = await ReviewAsync(1, $"{{ {WriteAgent("network_fencing= missing_as_off=")}, {name}: 1 }}");
 
         Assert.Equal(ExitCode.Configuration, code);
         Assert.Contains($"nodes[0].fence has the parameter {name}, ", Assert.Single(lines), StringComparison.Ordinal);
         Assert.Equal("fence-unsafe:n1", Assert.Single(problems).Id);
-        Assert.Equal([name], Ordered(0).NotForStatus);
+        Assert.Equal([name], GetKeeperDevice(0).NotForStatus);
     }
 
     [Theory]
     [InlineData("ssl_insecure=", ", ssl-insecure: 1")]
     [InlineData("systems-uri!=", ", systems_uri: /s")]
     [InlineData("vmtype!=qemu", "")]
-    public Task Dashes_equal_underscores_and_a_default_satisfies_a_required_parameter(string defaults, string more) =>
-        AssertQuietAsync(1, $"{{ {Agent(defaults)}{more} }}");
+    public Task Dashes_equal_underscores_and_a_default_satisfies_a_required_parameter(string defaults, string extraYaml) =>
+        AssertNoFindingsAsync(1, $"{{ {WriteAgent(defaults)}{extraYaml} }}");
 
     [Fact]
-    public async Task A_missing_helper_program_is_named_once_with_its_package()
+    public async Task Missing_helper_program_is_reported_once_with_its_package()
     {
-        var (code, lines, _) = await ReviewAsync(3, $"{{ {Agent("ipmitool_path=/no/ipmitool")}, plug: @ }}");
+        var (code, lines, _) = await ReviewAsync(3, $"{{ {WriteAgent("ipmitool_path=/no/ipmitool")}, plug: @ }}");
 
         Assert.Equal(0, code);
         Assert.EndsWith("On each node, run: apt install ipmitool (warning)", Assert.Single(lines), StringComparison.Ordinal);
@@ -125,33 +125,33 @@ public sealed partial class FenceReviewTests : IDisposable
     [InlineData("{ agent: fence_apc, ip: pdu, plug: 1 }", "{ agent: fence_apc, ip: pdu, plug: 2 }", false, false)]
     [InlineData("{ agent: fence_ipmilan, ip: bmc, ipport: 6231 }", "{ agent: fence_ipmilan, ip: bmc, ipport: 6232 }", false, false)]
     [InlineData("{ agent: /a, cuts: power, ip: x, username: 1 }", "{ agent: /a, cuts: power, ip: x, username: 2 }", false, false)]
-    public void A_device_of_two_nodes_is_reported_and_not_used_as_their_first_level(string one, string other, bool isShared, bool isRefused)
+    public void Device_shared_by_two_nodes_is_reported_and_not_used_as_their_first_level(string one, string other, bool isShared, bool isRefused)
     {
         Write([one, other, "{ agent: fence_ipmilan, ip: third }"]);
 
         string[] expected = isShared ? ["fence-shared:n1", "fence-shared:n2"] : [];
-        Assert.Equal(expected, Problems(new Dictionary<string, AgentQueryResult>()).Select(static problem => problem.Id));
-        Assert.Equal([isRefused, isRefused, false], Enumerable.Range(0, 3).Select(node => Ordered(node).Refusal is not null));
+        Assert.Equal(expected, DetectProblems(new Dictionary<string, AgentQueryResult>()).Select(static problem => problem.Id));
+        Assert.Equal([isRefused, isRefused, false], Enumerable.Range(0, 3).Select(node => GetKeeperDevice(node).Refusal is not null));
     }
 
     [Fact]
-    public async Task A_pair_with_one_device_is_warned_and_keeps_it()
+    public async Task Device_shared_in_a_two_node_cluster_causes_a_warning_but_is_still_used()
     {
-        var (code, lines, _) = await ReviewAsync(2, $"{{ {Agent("")}, off_within: 10s }}", Pair);
+        var (code, lines, _) = await ReviewAsync(2, $"{{ {WriteAgent("")}, off_within: 10s }}", TwoNodeQuorum);
 
         Assert.Equal((0, 2), (code, lines.Length));
         Assert.Contains("nodes[0].fence is also configured for n2", lines[0], StringComparison.Ordinal);
-        Assert.Null(Ordered(0).Refusal);
+        Assert.Null(GetKeeperDevice(0).Refusal);
     }
 
     [Fact]
-    public async Task After_off_on_a_later_level_applies_to_the_node()
+    public async Task Setting_after_off_on_a_later_level_applies_to_the_whole_node()
     {
-        var (code, lines, problems) = await ReviewAsync(3, $"[{{ {Agent("", "bmc")}, plug: @ }}, {{ {Agent("")}, plug: @, after: off }}]");
+        var (code, lines, problems) = await ReviewAsync(3, $"[{{ {WriteAgent("", "bmc")}, plug: @ }}, {{ {WriteAgent("")}, plug: @, after: off }}]");
 
         Assert.Equal((0, 3), (code, lines.Length));
         Assert.Equal("fence-after:n1", Assert.Single(problems).Id);
-        Assert.Equal([true, true], Started().CreateFencingPlan(new NodeId(1)).Devices.Select(static target => target.StaysOff));
+        Assert.Equal([true, true], LoadConfiguration().CreateFencingPlan(new NodeId(1)).Devices.Select(static target => target.StaysOff));
     }
 
     [Theory]
@@ -160,32 +160,32 @@ public sealed partial class FenceReviewTests : IDisposable
     [InlineData("secret-key")]
     public async Task An_inline_secret_is_masked_and_reported_while_others_can_read_the_file(string name)
     {
-        var device = $"{{ {Agent($"{name}=")}, {name}: hunter2 }}";
+        var device = $"{{ {WriteAgent($"{name}=")}, {name}: hunter2 }}";
 
         var (code, lines, problems) = await ReviewAsync(1, device);
 
         Assert.Equal(0, code);
         Assert.Contains($"secret_files: {{ {name}: FILE }}", Assert.Single(lines), StringComparison.Ordinal);
         Assert.Equal("fence-secret:n1", Assert.Single(problems).Id);
-        Assert.DoesNotContain("hunter2", $"{lines[0]}{problems[0]}{EffectiveConfiguration.Format(Started())}", StringComparison.Ordinal);
-        Assert.Equal([name], Ordered(0).SecretParameters);
-        File.SetUnixFileMode(YamlFile, Private);
-        await AssertQuietAsync(1, device);
+        Assert.DoesNotContain("hunter2", $"{lines[0]}{problems[0]}{EffectiveConfiguration.Format(LoadConfiguration())}", StringComparison.Ordinal);
+        Assert.Equal([name], GetKeeperDevice(0).SecretParameters);
+        File.SetUnixFileMode(YamlFile, OwnerOnly);
+        await AssertNoFindingsAsync(1, device);
     }
 
     [Theory]
     [InlineData("agent", "secret_files: { community: s }", "community")]
     [InlineData("fence_aws", "secret_file: s", "secret_key")]
-    public async Task Any_secret_can_come_from_a_file_that_only_its_owner_reads(string agent, string words, string parameter)
+    public async Task Any_secret_parameter_can_be_read_from_an_owner_only_file(string agent, string settings, string parameter)
     {
-        var (secret, device) = (Path.Combine(_folder, "s"), $"{{ {Agent($"{parameter}!=", agent)}, {words} }}");
+        var (secret, device) = (Path.Combine(_folder, "s"), $"{{ {WriteAgent($"{parameter}!=", agent)}, {settings} }}");
         File.WriteAllText(secret, "hunter2\n");
-        File.SetUnixFileMode(secret, Private);
+        File.SetUnixFileMode(secret, OwnerOnly);
 
-        await AssertQuietAsync(1, device);
+        await AssertNoFindingsAsync(1, device);
 
-        Assert.Equal((null, secret), (Ordered(0).SecretFile, Ordered(0).SecretFiles?[parameter]));
-        File.SetUnixFileMode(secret, Private | UnixFileMode.OtherRead);
+        Assert.Equal((null, secret), (GetKeeperDevice(0).SecretFile, GetKeeperDevice(0).SecretFiles?[parameter]));
+        File.SetUnixFileMode(secret, OwnerOnly | UnixFileMode.OtherRead);
         Assert.Equal(ExitCode.Configuration, (await ReviewAsync(1, device)).Code);
     }
 
@@ -196,15 +196,15 @@ public sealed partial class FenceReviewTests : IDisposable
     [InlineData("secret_files: { password: s }, secret_file: t", "secret_files.password is already set")]
     [InlineData("secret_files: { secret-key: s }, secret_key: t", "secret_files.secret-key is already set")]
     [InlineData("secret_files: { community: [s] }", "secret_files.community is a list")]
-    public void A_wrong_entry_of_secret_files_is_an_error(string words, string expected)
+    public void Invalid_secret_files_entry_is_an_error(string settings, string expected)
     {
-        Write([$"{{ agent: fence_apc, {words} }}"]);
+        Write([$"{{ agent: fence_apc, {settings} }}"]);
 
         Assert.Contains(expected, Assert.Single(ConfigurationCheck.Read(YamlFile, null).Errors).ToString(), StringComparison.Ordinal);
     }
 
     /// <summary>Writes a fake fence agent that declares plug and the given parameters. Each is NAME=DEFAULT, or NAME!=DEFAULT if it is required.</summary>
-    private string Agent(string defaults, string name = "agent")
+    private string WriteAgent(string defaults, string name = "agent")
     {
         var parameters = $"plug= {defaults}".Split(' ', StringSplitOptions.RemoveEmptyEntries)
             .Select(static each => each.Split('=')).Select(static each =>
@@ -215,47 +215,47 @@ public sealed partial class FenceReviewTests : IDisposable
             #!/bin/sh
             echo "<resource-agent>{string.Concat(parameters)}<action name='off'/><action name='status'/></resource-agent>"
             """);
-        File.SetUnixFileMode(path, Private | UnixFileMode.UserExecute);
+        File.SetUnixFileMode(path, OwnerOnly | UnixFileMode.UserExecute);
         return $"agent: {path}, cuts: power";
     }
 
     /// <summary>Writes the configuration file, which is world-readable when newly created. In a device, @ is replaced by the node's id.</summary>
-    private void Write(IEnumerable<string> fences, string more = "")
+    private void Write(IEnumerable<string> fences, string extraYaml = "")
     {
         var nodes = fences.Select(static (fence, i) =>
             $"  - {{ name: n@, id: @, links: [\"127.0.0.@:5405\"], fence: {fence} }}\n".Replace("@", $"{i + 1}", StringComparison.Ordinal));
         var isNew = !File.Exists(YamlFile);
-        File.WriteAllText(YamlFile, $"cluster: web\nkey_file: web.key\nnodes:\n{string.Concat(nodes)}{more}");
-        if (isNew) File.SetUnixFileMode(YamlFile, Private | UnixFileMode.OtherRead);
+        File.WriteAllText(YamlFile, $"cluster: web\nkey_file: web.key\nnodes:\n{string.Concat(nodes)}{extraYaml}");
+        if (isNew) File.SetUnixFileMode(YamlFile, OwnerOnly | UnixFileMode.OtherRead);
     }
 
     /// <summary>Returns the exit code and the fencing-related lines of --check-config, and the problems that a daemon started with the file reports.</summary>
-    private async Task<(int Code, string[] Lines, Problem[] Problems)> ReviewAsync(int nodes, string fence, string more = "")
+    private async Task<(int Code, string[] Lines, Problem[] Problems)> ReviewAsync(int nodes, string fence, string extraYaml = "")
     {
-        Write(Enumerable.Repeat(fence, nodes), more);
+        Write(Enumerable.Repeat(fence, nodes), extraYaml);
         using var errors = new StringWriter();
         var code = await ConfigurationCheck.RunAsync(CommandLine.Parse(["--check-config", YamlFile]), TextWriter.Null, errors);
         var lines = errors.ToString().Replace($"{_folder}/", "", StringComparison.Ordinal).Split('\n');
-        var agents = await AgentMetadataQuery.QueryAsync(Started(), AgentMetadataQuery.Timeout);
-        return (code, [.. lines.Where(static line => line.Contains("].fence", StringComparison.Ordinal))], Problems(agents));
+        var agents = await AgentMetadataQuery.QueryAsync(LoadConfiguration(), AgentMetadataQuery.Timeout);
+        return (code, [.. lines.Where(static line => line.Contains("].fence", StringComparison.Ordinal))], DetectProblems(agents));
     }
 
-    private async Task AssertQuietAsync(int nodes, string fence, string more = "")
+    private async Task AssertNoFindingsAsync(int nodes, string fence, string extraYaml = "")
     {
-        var (code, lines, problems) = await ReviewAsync(nodes, fence, more);
+        var (code, lines, problems) = await ReviewAsync(nodes, fence, extraYaml);
         Assert.Empty(lines);
         Assert.Empty(problems);
         Assert.Equal(0, code);
     }
 
-    private Problem[] Problems(IReadOnlyDictionary<string, AgentQueryResult> agents) => [.. FenceSetupProblems.Detect(new Scene(3).Facts with
+    private Problem[] DetectProblems(IReadOnlyDictionary<string, AgentQueryResult> agents) => [.. FenceSetupProblems.Detect(new ProblemScenario(3).Facts with
     {
-        Configuration = Started(),
+        Configuration = LoadConfiguration(),
         Host = HostFacts.Healthy with { Agents = agents, IsFileExposed = FenceReview.IsReadableByOthers(YamlFile) },
     })];
 
     /// <summary>Reads the configuration file as the daemon does at startup or on reload.</summary>
-    private ClusterConfiguration Started()
+    private ClusterConfiguration LoadConfiguration()
     {
         var result = ConfigurationCheck.Reload(YamlFile);
         Assert.Empty(result.Errors);
@@ -263,7 +263,7 @@ public sealed partial class FenceReviewTests : IDisposable
     }
 
     /// <summary>Returns a node's first fence device in the form that is sent to the keeper.</summary>
-    private FenceDeviceSpec Ordered(int node) => KeeperFencingClient.CreateCommand(Started().Nodes[node], PowerAction.Off, 0, null).Levels[0][0];
+    private FenceDeviceSpec GetKeeperDevice(int node) => KeeperFencingClient.CreateCommand(LoadConfiguration().Nodes[node], PowerAction.Off, 0, null).Levels[0][0];
 
     [GeneratedRegex(@", off_within: \w+")]
     private static partial Regex OffWithin();

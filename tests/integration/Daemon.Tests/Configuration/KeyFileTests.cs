@@ -10,13 +10,13 @@ public sealed class KeyFileTests
     private static readonly string[] Secrets = [.. Enumerable.Range(1, 3).Select(i => Convert.ToBase64String(SHA256.HashData([(byte)i])))];
 
     [Fact]
-    public void Keys_are_read_with_comments_and_blanks_between_them()
+    public void Key_file_may_contain_comments_blank_lines_and_extra_whitespace()
     {
-        var mistakes = new ConfigurationErrorList("web.key");
+        var errors = new ConfigurationErrorList("web.key");
 
-        var keys = KeyFile.Parse("web.key", Encoding.UTF8.GetBytes($"# keys of web\n\n 7  active\t{Secrets[0]}  # the new one\r\n1 accepted {Secrets[1]}\n"), mistakes);
+        var keys = KeyFile.Parse("web.key", Encoding.UTF8.GetBytes($"# keys of web\n\n 7  active\t{Secrets[0]}  # the new one\r\n1 accepted {Secrets[1]}\n"), errors);
 
-        Assert.True(mistakes.IsEmpty);
+        Assert.True(errors.IsEmpty);
         Assert.Equal([(7, true), (1, false)], keys.Select(k => ((int)k.Id, k.Active)));
         Assert.Equal(SHA256.HashData([1]), keys[0].Secret);
     }
@@ -36,49 +36,49 @@ public sealed class KeyFileTests
     [InlineData("1 active AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=", "is not random")]
     [InlineData("1 active AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=", "is not random")]
     [InlineData("1 active cGFzc3dvcmRwYXNzd29yZHBhc3N3b3JkcGFzc3dvcmQ=", "is not random")]
-    public void A_wrong_key_file_is_refused_and_its_secrets_are_never_shown(string text, string expected)
+    public void Invalid_key_file_is_rejected_without_revealing_its_secrets(string text, string expected)
     {
-        var mistakes = new ConfigurationErrorList("web.key");
+        var errors = new ConfigurationErrorList("web.key");
         for (var i = 0; i < Secrets.Length; i++) text = text.Replace($"@{i + 1}", Secrets[i], StringComparison.Ordinal);
 
-        var keys = KeyFile.Parse("web.key", Encoding.UTF8.GetBytes(text), mistakes);
+        var keys = KeyFile.Parse("web.key", Encoding.UTF8.GetBytes(text), errors);
 
         Assert.Empty(keys);
-        var told = Assert.Single(mistakes.Errors).ToString();
-        Assert.Contains(expected, told, StringComparison.Ordinal);
-        Assert.All(Secrets, secret => Assert.DoesNotContain(secret[..12], told, StringComparison.Ordinal));
+        var message = Assert.Single(errors.Errors).ToString();
+        Assert.Contains(expected, message, StringComparison.Ordinal);
+        Assert.All(Secrets, secret => Assert.DoesNotContain(secret[..12], message, StringComparison.Ordinal));
     }
 
     [Fact]
-    public void A_byte_order_mark_is_no_part_of_the_first_line()
+    public void Byte_order_mark_is_ignored()
     {
-        var mistakes = new ConfigurationErrorList("web.key");
+        var errors = new ConfigurationErrorList("web.key");
 
-        Assert.Single(KeyFile.Parse("web.key", [.. Encoding.UTF8.Preamble, .. Encoding.UTF8.GetBytes($"# keys\n1 active {Secrets[0]}\n")], mistakes));
-        Assert.Empty(mistakes.Errors);
+        Assert.Single(KeyFile.Parse("web.key", [.. Encoding.UTF8.Preamble, .. Encoding.UTF8.GetBytes($"# keys\n1 active {Secrets[0]}\n")], errors));
+        Assert.Empty(errors.Errors);
     }
 
     [Fact]
-    public void As_many_keys_are_read_as_the_links_can_open()
+    public void Key_file_may_contain_at_most_eight_keys()
     {
         static string Lines(int count) => string.Concat(Enumerable.Range(1, count).Select(static id => $"{id} {(id == 1 ? "active" : "accepted")} {Convert.ToBase64String(SHA256.HashData([(byte)id]))}\n"));
-        var (good, wrong) = (new ConfigurationErrorList("web.key"), new ConfigurationErrorList("web.key"));
+        var (validErrors, tooManyErrors) = (new ConfigurationErrorList("web.key"), new ConfigurationErrorList("web.key"));
 
-        Assert.Equal(8, KeyFile.Parse("web.key", Encoding.UTF8.GetBytes(Lines(8)), good).Count);
-        Assert.Empty(KeyFile.Parse("web.key", Encoding.UTF8.GetBytes(Lines(9)), wrong));
+        Assert.Equal(8, KeyFile.Parse("web.key", Encoding.UTF8.GetBytes(Lines(8)), validErrors).Count);
+        Assert.Empty(KeyFile.Parse("web.key", Encoding.UTF8.GetBytes(Lines(9)), tooManyErrors));
 
-        Assert.Equal("web.key: the key file has 9 keys, above the maximum of 8. Delete the oldest keys that are marked accepted.", Assert.Single(wrong.Errors).ToString());
+        Assert.Equal("web.key: the key file has 9 keys, above the maximum of 8. Delete the oldest keys that are marked accepted.", Assert.Single(tooManyErrors.Errors).ToString());
     }
 
     [Fact]
-    public void Mistakes_beyond_the_hundredth_are_counted_and_their_number_is_told()
+    public void Errors_beyond_the_first_hundred_are_reported_as_a_count()
     {
-        var mistakes = new ConfigurationErrorList("web.key");
+        var errors = new ConfigurationErrorList("web.key");
 
-        KeyFile.Parse("web.key", Encoding.UTF8.GetBytes(string.Concat(Enumerable.Repeat("x\n", 150))), mistakes);
+        KeyFile.Parse("web.key", Encoding.UTF8.GetBytes(string.Concat(Enumerable.Repeat("x\n", 150))), errors);
 
-        Assert.Equal(101, mistakes.Errors.Count);
-        Assert.StartsWith("50 more errors are not listed", mistakes.Errors[^1].Text, StringComparison.Ordinal);
+        Assert.Equal(101, errors.Errors.Count);
+        Assert.StartsWith("50 more errors are not listed", errors.Errors[^1].Text, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -87,32 +87,32 @@ public sealed class KeyFileTests
     [InlineData("640", "mode 0640, which gives other users access to it. Run: chmod 0600 ")]
     [InlineData("604", "mode 0604")]
     [InlineData("660", "mode 0660")]
-    public void A_key_file_that_others_may_read_is_refused_with_the_command_that_helps(string mode, string? expected)
+    public void Key_file_that_others_can_read_is_rejected_with_a_chmod_command(string mode, string? expected)
     {
         var path = Path.Combine(Directory.CreateTempSubdirectory("keys").FullName, "web.key");
         File.WriteAllText(path, $"1 active {Secrets[0]}\n");
         File.SetUnixFileMode(path, (UnixFileMode)Convert.ToInt32(mode, 8));
-        var mistakes = new ConfigurationErrorList(path);
+        var errors = new ConfigurationErrorList(path);
 
-        var keys = KeyFile.Read(path, mistakes);
+        var keys = KeyFile.Read(path, errors);
 
         if (expected is null) Assert.Single(keys);
-        else Assert.Contains(expected, Assert.Single(mistakes.Errors).Text, StringComparison.Ordinal);
+        else Assert.Contains(expected, Assert.Single(errors.Errors).Text, StringComparison.Ordinal);
         Directory.Delete(Path.GetDirectoryName(path)!, true);
     }
 
     [Fact]
-    public void A_missing_key_file_is_answered_with_the_command_that_makes_one()
+    public void Missing_key_file_error_shows_the_command_to_create_one()
     {
-        var mistakes = new ConfigurationErrorList("/nowhere/web.key");
+        var errors = new ConfigurationErrorList("/nowhere/web.key");
 
-        KeyFile.Read("/nowhere/web.key", mistakes);
+        KeyFile.Read("/nowhere/web.key", errors);
 
-        Assert.Contains("umask 077", Assert.Single(mistakes.Errors).Text, StringComparison.Ordinal);
+        Assert.Contains("umask 077", Assert.Single(errors.Errors).Text, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void The_owner_of_a_file_is_found()
+    public void GetOwnerId_returns_the_user_id_of_the_files_owner()
     {
         var path = Path.GetTempFileName();
         Assert.Equal(UnixPeer.OwnUserId, FileOwner.GetOwnerId(path));

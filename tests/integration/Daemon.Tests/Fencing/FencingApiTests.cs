@@ -17,7 +17,7 @@ namespace Membership.Daemon.Tests.Fencing;
 public sealed class FencingApiTests
 {
     private static readonly NodeId Other = new(2);
-    private static readonly FenceDevice Board = new("fence_ipmilan", new Dictionary<string, string> { ["ip"] = "10.0.9.12" }, null, TimeSpan.FromSeconds(10), false);
+    private static readonly FenceDevice Bmc = new("fence_ipmilan", new Dictionary<string, string> { ["ip"] = "10.0.9.12" }, null, TimeSpan.FromSeconds(10), false);
     private static readonly MachineState Reachable = new(Other, [KeyValuePair.Create(new NodeId(1), new PowerMeans(Other, true, true, "it is on"))]);
 
     [Theory]
@@ -25,39 +25,39 @@ public sealed class FencingApiTests
     [InlineData(2, false, 2, false, "NO_DEVICE")]
     [InlineData(2, true, 1, true, "OLDER_RULES")]
     [InlineData(2, true, 2, false, "NOBODY_CAN")]
-    public async Task Nothing_is_switched_off_where_that_cannot_be(uint machine, bool hasDevice, uint rules, bool isReachable, string reason)
+    public async Task Fence_request_is_rejected_with_a_reason_when_fencing_is_impossible(uint target, bool hasDevice, uint protocolVersion, bool isReachable, string reason)
     {
-        await using var node = await OneNode.StartAsync();
-        var api = Api(node, hasDevice, rules, isReachable);
+        await using var node = await TelemetryTestNode.StartAsync();
+        var api = CreateApi(node, hasDevice, protocolVersion, isReachable);
 
-        var refused = await Assert.ThrowsAsync<RpcException>(() => api.SwitchMachine(new Proto.SwitchMachineRequest { Node = machine }, new NoContext()));
+        var refused = await Assert.ThrowsAsync<RpcException>(() => api.SwitchMachine(new Proto.SwitchMachineRequest { Node = target }, new StubServerCallContext()));
 
         Assert.Equal((StatusCode.FailedPrecondition, reason), (refused.StatusCode, RichError.From(refused)?.Reason));
     }
 
     [Fact]
-    public async Task A_test_without_a_keeper_says_so_and_one_without_a_device_is_refused()
+    public async Task Device_test_reports_a_missing_keeper_and_is_rejected_without_a_device()
     {
-        await using var node = await OneNode.StartAsync();
+        await using var node = await TelemetryTestNode.StartAsync();
 
-        var answer = await Api(node, hasDevice: true, 2, isReachable: true).TestMachine(new Proto.TestMachineRequest { Node = 2 }, new NoContext());
-        var refused = await Assert.ThrowsAsync<RpcException>(() => Api(node, hasDevice: false, 2, isReachable: true).TestMachine(new Proto.TestMachineRequest { Node = 2 }, new NoContext()));
+        var response = await CreateApi(node, hasDevice: true, 2, isReachable: true).TestMachine(new Proto.TestMachineRequest { Node = 2 }, new StubServerCallContext());
+        var refused = await Assert.ThrowsAsync<RpcException>(() => CreateApi(node, hasDevice: false, 2, isReachable: true).TestMachine(new Proto.TestMachineRequest { Node = 2 }, new StubServerCallContext()));
 
-        Assert.Equal((Proto.PowerAnswer.Unknown, "the local keeper is not connected"), (answer.Answer, answer.Reason));
+        Assert.Equal((Proto.PowerAnswer.Unknown, "the local keeper is not connected"), (response.Answer, response.Reason));
         Assert.Equal("NO_DEVICE", RichError.From(refused)?.Reason);
     }
 
     /// <summary>Creates the fencing API of the given node, as a member of a two-node cluster.</summary>
-    private static FencingApi Api(OneNode node, bool hasDevice, uint rules, bool isReachable)
+    private static FencingApi CreateApi(TelemetryTestNode node, bool hasDevice, uint protocolVersion, bool isReachable)
     {
         var first = node.Configuration.Nodes[0];
-        var current = new CurrentConfiguration(node.Configuration with { Nodes = [first, first with { Name = "n2", Id = Other, Fence = hasDevice ? [[Board]] : [] }] });
-        var verdicts = new QuorumHistory(new ViewHistory());
-        verdicts.Add(new QuorumState(null, true, 2, 2, 2, "", [], 1, false, false, []) { ProtocolVersion = rules }, 0, 0);
+        var current = new CurrentConfiguration(node.Configuration with { Nodes = [first, first with { Name = "n2", Id = Other, Fence = hasDevice ? [[Bmc]] : [] }] });
+        var quorumStates = new QuorumHistory(new ViewHistory());
+        quorumStates.Add(new QuorumState(null, true, 2, 2, 2, "", [], 1, false, false, []) { ProtocolVersion = protocolVersion }, 0, 0);
         var feed = new ResourceFeed(null);
         feed.States.Add(FailoverState.Unknown with { IsPrimary = true, Place = new LogPosition(1, 1), Machines = isReachable ? [Reachable] : [] }, 0);
         return new FencingApi(
-            first.Id, new ResourceOperations(node.Host, feed, TimeProvider.System), current, feed.States, verdicts, new FencingStateMapper(current, new ProtoQuorum(current, new ProtoViews(current)), verdicts, static _ => null),
+            first.Id, new ResourceOperations(node.Host, feed, TimeProvider.System), current, feed.States, quorumStates, new FencingStateMapper(current, new ProtoQuorum(current, new ProtoViews(current)), quorumStates, static _ => null),
             new FenceDeviceTester(node.Host, feed.Fencing), new FencingHistory(node.Path("state"), static id => $"n{id}", static text => text, static () => { }, TimeProvider.System), TimeProvider.System);
     }
 }

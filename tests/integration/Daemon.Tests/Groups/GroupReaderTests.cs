@@ -13,36 +13,36 @@ public sealed class GroupReaderTests
     private static readonly RingId Ring = new(new NodeId(1), 4, 7);
 
     private readonly GroupLog _log = new(256 * 1024);
-    private readonly GroupEventRouter _hub;
+    private readonly GroupEventRouter _router;
     private ulong _counter;
 
-    public GroupReaderTests() => _hub = new GroupEventRouter(new NodeId(1), _log);
+    public GroupReaderTests() => _router = new GroupEventRouter(new NodeId(1), _log);
 
     [Fact]
-    public void A_reader_finds_the_messages_of_its_groups_in_one_order_and_skips_the_others()
+    public void Reader_gets_the_messages_of_its_groups_in_order_and_skips_other_groups()
     {
         var reader = new GroupReader(_log, new BatchSignal());
-        _hub.Watch(reader, "a");
-        _hub.Watch(reader, "c");
-        _hub.Watch(new GroupReader(_log, new BatchSignal()), "b");
+        _router.Watch(reader, "a");
+        _router.Watch(reader, "c");
+        _router.Watch(new GroupReader(_log, new BatchSignal()), "b");
 
         foreach (var group in new[] { "b", "a", "b", "c", "a", "nobody" }) Deliver(group);
         Assert.Empty(Read(reader));   // not published yet
-        _hub.OnBatchEnd();
+        _router.OnBatchEnd();
 
         Assert.Equal([2UL, 4UL, 5UL], Read(reader));
         Assert.Empty(Read(reader));
     }
 
     [Fact]
-    public void What_waits_for_a_reader_that_sleeps_is_unread()
+    public void Events_pending_for_an_idle_reader_count_as_unread_bytes()
     {
         var reader = new GroupReader(_log, new BatchSignal());
-        _hub.Watch(reader, "g");
+        _router.Watch(reader, "g");
         Assert.Equal(0, reader.UnreadBytes);
 
         Deliver("g");
-        _hub.OnBatchEnd();
+        _router.OnBatchEnd();
 
         Assert.Equal(_log.PublishedOffset, reader.UnreadBytes);
         Assert.Equal([1UL], Read(reader));
@@ -50,33 +50,33 @@ public sealed class GroupReaderTests
     }
 
     [Fact]
-    public void A_reader_that_sleeps_through_more_than_the_log_holds_of_other_groups_is_not_too_slow()
+    public void Idle_reader_is_not_overrun_when_other_groups_wrap_the_log()
     {
         var reader = new GroupReader(_log, new BatchSignal());
-        _hub.Watch(reader, "quiet");
-        _hub.Watch(new GroupReader(_log, new BatchSignal()), "busy");
+        _router.Watch(reader, "quiet");
+        _router.Watch(new GroupReader(_log, new BatchSignal()), "busy");
         Deliver("quiet");
-        _hub.OnBatchEnd();
+        _router.OnBatchEnd();
         Assert.Equal([1UL], Read(reader));
 
         for (var i = 0; i < 20_000; i++)
         {
             Deliver("busy");
-            if (i % 100 == 0) _hub.OnBatchEnd();
+            if (i % 100 == 0) _router.OnBatchEnd();
         }
         Deliver("quiet");
-        _hub.OnBatchEnd();
+        _router.OnBatchEnd();
 
         Assert.Equal([20_002UL], Read(reader));
     }
 
     [Fact]
-    public void A_reader_that_leaves_its_own_events_unread_for_a_whole_log_is_told_so()
+    public void Reader_is_overrun_when_the_log_wraps_over_its_own_unread_events()
     {
         var reader = new GroupReader(_log, new BatchSignal());
-        _hub.Watch(reader, "g");
+        _router.Watch(reader, "g");
         for (var i = 0; i < 20_000; i++) Deliver("g");
-        _hub.OnBatchEnd();
+        _router.OnBatchEnd();
 
         reader.Refresh();
 
@@ -84,7 +84,7 @@ public sealed class GroupReaderTests
     }
 
     [Fact]
-    public async Task Nothing_is_lost_or_repeated_while_the_writer_runs_whatever_the_readers_pace()
+    public async Task Concurrent_readers_neither_lose_nor_repeat_events()
     {
         const int Messages = 100_000;
         string[][] interests = [["a"], ["b", "d"], ["a", "b", "c", "d"]];
@@ -92,7 +92,7 @@ public sealed class GroupReaderTests
         var readers = interests.Select(groups =>
         {
             var reader = new GroupReader(_log, new BatchSignal());
-            foreach (var group in groups) _hub.Watch(reader, group);
+            foreach (var group in groups) _router.Watch(reader, group);
             return reader;
         }).ToArray();
         var expected = interests.Select(groups => Enumerable.Range(0, Messages).Count(i => groups.Contains(GroupOf(i)))).ToArray();
@@ -101,11 +101,11 @@ public sealed class GroupReaderTests
         for (var i = 0; i < Messages; i++)
         {
             Deliver(GroupOf(i));
-            if (i % 7 == 0) _hub.OnBatchEnd();
+            if (i % 7 == 0) _router.OnBatchEnd();
             // Keep the writer at most half of the log ahead of the readers. Another test covers readers that are overrun.
             SpinWait.SpinUntil(() => Enumerable.Range(0, interests.Length).All(at => i - Volatile.Read(ref read[at]) < 500) || reading.Any(task => task.IsFaulted));
         }
-        _hub.OnBatchEnd();
+        _router.OnBatchEnd();
 
         await Task.WhenAll(reading).WaitAsync(TestDaemons.Limit);
     }
@@ -115,7 +115,7 @@ public sealed class GroupReaderTests
     private static async Task ReadAllAsync(GroupReader reader, string[] groups, int count, Action<long> progress)
     {
         var next = -1;
-        for (var got = 0; got < count;)
+        for (var received = 0; received < count;)
         {
             var armed = reader.Signal.Arm();
             reader.Refresh();
@@ -129,7 +129,7 @@ public sealed class GroupReaderTests
             do next++;
             while (!groups.Contains(GroupOf(next)));
             Assert.Equal(((ulong)next + 1, GroupOf(next)), (record.Counter, subscription.Name));
-            got++;
+            received++;
             progress(next);
         }
     }
@@ -137,7 +137,7 @@ public sealed class GroupReaderTests
     private void Deliver(string group)
     {
         var order = new Delivery(Ring, new Seq(++_counter), 0, new NodeId(2), 9, _counter, DeliveryLevel.Agreed, 2);
-        _hub.OnMessage(new GroupDelivery(group, new GroupMember(new NodeId(2), 5, 6), 1, ViewId.Regular(Ring), order), "0123456789"u8, 1);
+        _router.OnMessage(new GroupDelivery(group, new GroupMember(new NodeId(2), 5, 6), 1, ViewId.Regular(Ring), order), "0123456789"u8, 1);
     }
 
     private static List<ulong> Read(GroupReader reader)

@@ -10,10 +10,10 @@ namespace Membership.Daemon.Tests.Groups;
 public class GroupServiceTests
 {
     /// <summary>Whether the sessions in these tests switch from gRPC to the local fast-path socket.</summary>
-    protected virtual bool UsesLane => false;
+    protected virtual bool UsesFastPath => false;
 
     [Fact]
-    public async Task A_process_joins_sends_to_itself_and_gets_events_and_receipt_for_one_place()
+    public async Task Client_that_joins_and_sends_gets_its_join_event_its_own_message_and_a_receipt()
     {
         await using var daemons = await TestDaemons.StartAsync(1);
         await using var session = await OpenAsync(daemons[0]);
@@ -23,7 +23,7 @@ public class GroupServiceTests
         var joined = await session.NextMembershipAsync();
         var message = await session.NextMessageAsync();
         await session.SendAsync("again", handle: 7);
-        var receipt = Assert.Single(await session.ReceiptsAsync(1));
+        var receipt = Assert.Single(await session.ReadReceiptsAsync(1));
 
         Assert.Equal((7U, "chat", Proto.GroupReason.Join), (joined.Handle, joined.Group, joined.Reason));
         Assert.Equal([session.Self], joined.Members);
@@ -36,7 +36,7 @@ public class GroupServiceTests
     }
 
     [Fact]
-    public async Task Members_at_three_nodes_get_the_same_messages_and_changes_in_the_same_order()
+    public async Task Members_on_three_nodes_get_the_same_messages_in_the_same_order()
     {
         const int PerSession = 500;
         await using var daemons = await TestDaemons.StartAsync(3);
@@ -46,14 +46,14 @@ public class GroupServiceTests
             sessions.Add(await OpenAsync(daemon));
             await sessions[^1].JoinAsync("orders");
         }
-        foreach (var session in sessions) await session.UntilMembersAsync(3);
+        foreach (var session in sessions) await session.WaitForMemberCountAsync(3);
 
         foreach (var session in sessions)
         {
             for (var i = 0; i < PerSession; i += 50)
                 await session.SendAsync(Enumerable.Range(i, 50).Select(n => ByteString.CopyFromUtf8($"{session.Self.Node}:{n}")));
         }
-        var seen = await Task.WhenAll(sessions.Select(session => MessagesAsync(session, 3 * PerSession)));
+        var seen = await Task.WhenAll(sessions.Select(session => ReadMessagesAsync(session, 3 * PerSession)));
 
         Assert.Equal(seen[0], seen[1]);
         Assert.Equal(seen[0], seen[2]);
@@ -64,18 +64,18 @@ public class GroupServiceTests
     }
 
     [Fact]
-    public async Task Every_message_has_its_receipt_in_order_and_it_names_the_place_where_others_saw_it()
+    public async Task Receipts_arrive_in_order_and_match_the_log_positions_that_other_members_see()
     {
         await using var daemons = await TestDaemons.StartAsync(2);
         await using var sender = await OpenAsync(daemons[0]);
         await using var reader = await OpenAsync(daemons[1]);
         await reader.JoinAsync("g");
-        await reader.UntilMembersAsync(1);
+        await reader.WaitForMemberCountAsync(1);
         await sender.JoinAsync("g", withoutOwn: true);
-        await reader.UntilMembersAsync(2);
+        await reader.WaitForMemberCountAsync(2);
 
         await sender.SendAsync(Enumerable.Range(0, 1000).Select(n => ByteString.CopyFromUtf8($"{n}")), level: Proto.DeliveryLevel.Safe);
-        var receipts = await sender.ReceiptsAsync(1000);
+        var receipts = await sender.ReadReceiptsAsync(1000);
         var messages = new List<Proto.GroupMessage>();
         while (messages.Count < 1000) messages.Add(await reader.NextMessageAsync());
 
@@ -87,25 +87,25 @@ public class GroupServiceTests
     }
 
     [Fact]
-    public async Task A_session_that_ends_without_leaving_is_process_down_for_the_others_at_once()
+    public async Task Session_that_ends_without_leaving_is_promptly_reported_to_others_as_process_down()
     {
         await using var daemons = await TestDaemons.StartAsync(2);
-        await using var witness = await OpenAsync(daemons[1]);
-        await witness.JoinAsync("g");
-        await witness.UntilMembersAsync(1);
+        await using var observer = await OpenAsync(daemons[1]);
+        await observer.JoinAsync("g");
+        await observer.WaitForMemberCountAsync(1);
         var dying = await OpenAsync(daemons[0]);
         await dying.JoinAsync("g");
-        await witness.UntilMembersAsync(2);
+        await observer.WaitForMemberCountAsync(2);
 
         await dying.DisposeAsync();
-        var change = await witness.NextMembershipAsync().WaitAsync(TimeSpan.FromSeconds(2));
+        var change = await observer.NextMembershipAsync().WaitAsync(TimeSpan.FromSeconds(2));
 
         Assert.Equal((Proto.GroupReason.ProcessDown, 1), (change.Reason, change.Members.Count));
         Assert.Equal([dying.Self], change.Left);
     }
 
     [Fact]
-    public async Task Leaving_is_the_last_event_of_a_membership_and_the_handle_is_free_again()
+    public async Task Leave_is_the_last_event_of_a_membership_and_frees_the_handle()
     {
         await using var daemons = await TestDaemons.StartAsync(1);
         await using var session = await OpenAsync(daemons[0]);
@@ -118,9 +118,9 @@ public class GroupServiceTests
         Proto.GroupRefused? refused = null;
         while (refused is null || events.Count(e => e.EventCase == Proto.GroupEvent.EventOneofCase.Membership) < 2)
         {
-            var happened = await session.NextAsync();
-            refused ??= happened.Refused;
-            if (happened.Position > 0) events.Add(happened);
+            var groupEvent = await session.NextAsync();
+            refused ??= groupEvent.Refused;
+            if (groupEvent.Position > 0) events.Add(groupEvent);
         }
         await session.JoinAsync("h");
         var again = await session.NextMembershipAsync();
@@ -137,13 +137,13 @@ public class GroupServiceTests
     [InlineData("two\nlines")]
     [InlineData(" leading")]
     [InlineData("right\u202eleft")]
-    public async Task A_hostile_name_is_refused_with_a_reason_and_the_session_goes_on(string name)
+    public async Task Invalid_group_name_is_rejected_with_a_reason_and_the_session_stays_open(string name)
     {
         await using var daemons = await TestDaemons.StartAsync(1);
         await using var session = await OpenAsync(daemons[0]);
 
         await session.JoinAsync(name, handle: 3);
-        var refused = await session.NextRefusalAsync();
+        var refused = await session.NextRejectionAsync();
         await session.JoinAsync("good", handle: 3);
         var joined = await session.NextMembershipAsync();
 
@@ -153,38 +153,38 @@ public class GroupServiceTests
     }
 
     [Fact]
-    public async Task A_name_of_four_kilobytes_and_a_handle_in_use_are_refused()
+    public async Task Join_is_rejected_for_an_overlong_name_a_handle_in_use_or_a_group_already_joined()
     {
         await using var daemons = await TestDaemons.StartAsync(1);
         await using var session = await OpenAsync(daemons[0]);
 
         await session.JoinAsync(new string('x', 4096), handle: 1);
-        var tooLong = await session.NextRefusalAsync();
+        var tooLong = await session.NextRejectionAsync();
         await session.JoinAsync("a", handle: 1);
         await session.JoinAsync("b", handle: 1);
-        var inUse = await session.NextRefusalAsync();
+        var inUse = await session.NextRejectionAsync();
         await session.JoinAsync("a", handle: 2);
-        var twice = await session.NextRefusalAsync();
+        var twice = await session.NextRejectionAsync();
 
         Assert.Equal(["GROUP_NAME", "HANDLE_IN_USE", "ALREADY_JOINED"], new[] { tooLong, inUse, twice }.Select(r => r.Reason));
     }
 
     [Fact]
-    public async Task A_message_of_sixteen_mebibytes_arrives_whole_and_one_byte_more_is_refused()
+    public async Task Message_of_16_MiB_is_delivered_intact_and_one_byte_more_is_rejected()
     {
         const int Max = 16 * 1024 * 1024;
         await using var daemons = await TestDaemons.StartAsync(2);
         await using var sender = await OpenAsync(daemons[0]);
         await using var reader = await OpenAsync(daemons[1]);
         await reader.JoinAsync("g");
-        await reader.UntilMembersAsync(1);
+        await reader.WaitForMemberCountAsync(1);
         await sender.JoinAsync("g");
-        await reader.UntilMembersAsync(2);
+        await reader.WaitForMemberCountAsync(2);
         var bytes = new byte[Max];
         Random.Shared.NextBytes(bytes);
 
         await sender.SendAsync([ByteString.CopyFrom(new byte[Max + 1]), ByteString.CopyFrom(bytes)]);
-        var receipts = await sender.ReceiptsAsync(2);
+        var receipts = await sender.ReadReceiptsAsync(2);
         var message = await reader.NextMessageAsync();
 
         Assert.Contains("16777216 bytes", receipts[0].Failure, StringComparison.Ordinal);
@@ -194,7 +194,7 @@ public class GroupServiceTests
     }
 
     [Fact]
-    public async Task The_first_request_opens_the_session_or_the_call_ends_with_a_reason()
+    public async Task Call_fails_if_its_first_request_does_not_open_the_session()
     {
         await using var daemons = await TestDaemons.StartAsync(1);
         using var channel = daemons[0].Connect();
@@ -207,53 +207,53 @@ public class GroupServiceTests
     }
 
     [Fact]
-    public async Task A_node_full_of_memberships_refuses_the_next_join_and_takes_it_after_a_leave()
+    public async Task Node_at_its_membership_limit_rejects_a_join_and_accepts_it_after_a_leave()
     {
-        await using var daemons = await TestDaemons.StartAsync(1, memberships: 3);
+        await using var daemons = await TestDaemons.StartAsync(1, maxMemberships: 3);
         await using var first = await OpenAsync(daemons[0]);
         await using var second = await OpenAsync(daemons[0]);
         for (uint handle = 1; handle <= 3; handle++) await first.JoinAsync($"g{handle}", handle);
         for (var joined = 0; joined < 3; joined++) await first.NextMembershipAsync();
 
         await second.JoinAsync("g4", handle: 9);
-        var refused = await second.NextRefusalAsync();
+        var refused = await second.NextRejectionAsync();
         await first.LeaveAsync(2);
         Assert.Equal(Proto.GroupReason.Leave, (await first.NextMembershipAsync()).Reason);
         await second.JoinAsync("g4", handle: 9);
-        var taken = await second.UntilMembersAsync(1);
+        var accepted = await second.WaitForMemberCountAsync(1);
 
         Assert.Equal((9U, "MEMBERSHIPS_LIMIT"), (refused.Handle, refused.Reason));
         Assert.Contains("has reached its limit of group memberships", refused.Message, StringComparison.Ordinal);
-        Assert.Equal("g4", taken.Group);
+        Assert.Equal("g4", accepted.Group);
     }
 
     [Fact]
-    public async Task Every_refusal_of_a_join_is_that_of_a_test_cluster()
+    public async Task Daemon_rejects_joins_with_the_same_codes_and_messages_as_a_test_cluster()
     {
         await using var daemons = await TestDaemons.StartAsync(1);
         using var channel = daemons[0].Connect();
 
-        await SessionRefusals.HoldAsync(daemons[0].Client(channel));
+        await SessionRefusals.AssertJoinRejectionsAsync(daemons[0].Client(channel));
     }
 
     [Theory]
     [InlineData(Proto.DeliveryLevel.Agreed)]
     [InlineData(Proto.DeliveryLevel.Safe)]
-    public async Task When_a_node_leaves_every_message_it_took_has_a_place_where_it_was_delivered_or_a_failure_and_was_not(Proto.DeliveryLevel level)
+    public async Task When_a_node_leaves_exactly_the_messages_with_a_successful_receipt_are_delivered(Proto.DeliveryLevel level)
     {
         await using var daemons = await TestDaemons.StartAsync(2);
         await using var reader = await OpenAsync(daemons[1]);
         await reader.JoinAsync("g");
-        await reader.UntilMembersAsync(1);
+        await reader.WaitForMemberCountAsync(1);
         await using var sender = await OpenAsync(daemons[0], window: uint.MaxValue, givesCredit: false);   // one task writes, another one reads
         await sender.JoinAsync("g", withoutOwn: true);
-        await reader.UntilMembersAsync(2);
-        var sending = SendUntilTheEndAsync(sender, level);
-        var receiving = UntilGoneAsync(reader, sender.Self);
+        await reader.WaitForMemberCountAsync(2);
+        var sending = SendUntilSessionEndsAsync(sender, level);
+        var receiving = ReadMessagesUntilMemberLeavesAsync(reader, sender.Self);
         var receipts = new List<Proto.Receipt>();
-        var underWay = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var end = ReceiptsUntilTheEndAsync(sender, receipts, underWay);
-        await Task.WhenAny(end, underWay.Task).WaitAsync(TestDaemons.Limit);
+        var firstReceipt = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var end = ReadReceiptsUntilSessionEndsAsync(sender, receipts, firstReceipt);
+        await Task.WhenAny(end, firstReceipt.Task).WaitAsync(TestDaemons.Limit);
 
         await daemons[0].LeaveAsync();
         var failure = await end.WaitAsync(TestDaemons.Limit);
@@ -270,23 +270,23 @@ public class GroupServiceTests
     }
 
     [Fact]
-    public async Task A_call_that_does_not_open_its_session_in_time_ends_with_a_status_and_an_opened_one_goes_on()
+    public async Task Call_that_does_not_open_its_session_times_out_while_an_open_session_continues()
     {
-        await using var daemons = await TestDaemons.StartAsync(1, new HastyTime(50));
+        await using var daemons = await TestDaemons.StartAsync(1, new FastTimerTimeProvider(50));
         using var channel = daemons[0].Connect();
         await using var opened = await OpenAsync(daemons[0]);
         using var silent = daemons[0].Client(channel).Session();
 
-        var late = await Assert.ThrowsAsync<RpcException>(() => silent.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(TestDaemons.Limit));
+        var timedOut = await Assert.ThrowsAsync<RpcException>(() => silent.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(TestDaemons.Limit));
         await opened.JoinAsync("g");
-        await opened.UntilMembersAsync(1);
+        await opened.WaitForMemberCountAsync(1);
 
-        Assert.Equal((StatusCode.DeadlineExceeded, "NOT_OPENED_IN_TIME", "5000"), (late.StatusCode, RichError.From(late)?.Reason, RichError.From(late)?.Metadata["limit_ms"]));
+        Assert.Equal((StatusCode.DeadlineExceeded, "NOT_OPENED_IN_TIME", "5000"), (timedOut.StatusCode, RichError.From(timedOut)?.Reason, RichError.From(timedOut)?.Metadata["limit_ms"]));
         Assert.Equal(1, daemons[0].Groups.SessionCount);
     }
 
     [Fact]
-    public async Task Groups_are_listed_in_pages_and_described_and_a_missing_one_is_not_found()
+    public async Task ListGroups_paginates_and_GetGroup_returns_the_members_or_not_found()
     {
         await using var daemons = await TestDaemons.StartAsync(2);
         await using var session = await OpenAsync(daemons[0]);
@@ -294,7 +294,7 @@ public class GroupServiceTests
         for (var i = 0; i < 25; i++) await session.NextMembershipAsync();
         await using var other = await OpenAsync(daemons[1]);
         await other.JoinAsync("g03");
-        await other.UntilMembersAsync(2);
+        await other.WaitForMemberCountAsync(2);
         using var channel = daemons[1].Connect();
         var client = daemons[1].Client(channel);
 
@@ -314,16 +314,16 @@ public class GroupServiceTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_watch_at_a_node_without_members_sees_members_changes_and_messages_of_others(bool payloads)
+    public async Task Watch_on_a_node_without_members_gets_the_member_list_changes_and_messages(bool payloads)
     {
         await using var daemons = await TestDaemons.StartAsync(2);
         await using var session = await OpenAsync(daemons[0]);
         await session.JoinAsync("g");
-        await session.UntilMembersAsync(1);
+        await session.WaitForMemberCountAsync(1);
         using var channel = daemons[1].Connect();
         using var watch = daemons[1].Client(channel).WatchGroup(new Proto.WatchGroupRequest { Group = "g", Payloads = payloads });
         Assert.True(await watch.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(TestDaemons.Limit));
-        var begin = Assert.Single(watch.ResponseStream.Current.Events).Membership;
+        var initialMembership = Assert.Single(watch.ResponseStream.Current.Events).Membership;
 
         await session.SendAsync("hello");
         await session.LeaveAsync();
@@ -336,16 +336,16 @@ public class GroupServiceTests
             hashes.AddRange(watch.ResponseStream.Current.Sha256);
         }
 
-        Assert.Equal(("g", session.Self), (begin.Group, Assert.Single(begin.Members)));
+        Assert.Equal(("g", session.Self), (initialMembership.Group, Assert.Single(initialMembership.Members)));
         Assert.Equal((payloads ? "hello" : "", 5U, session.Self), (events[0].Message.Payload.ToStringUtf8(), events[0].Message.Size, events[0].Message.Sender));
         Assert.Equal((Proto.GroupReason.Leave, 0), (events[1].Membership.Reason, events[1].Membership.Members.Count));
         if (payloads) Assert.Empty(hashes);
         else Assert.Equal(System.Security.Cryptography.SHA256.HashData("hello"u8)[..8], Assert.Single(hashes));
     }
 
-    private Task<TestSession> OpenAsync(TestDaemon daemon, uint window = 0, bool givesCredit = true) => TestSession.OpenAsync(daemon, window, givesCredit, usesLane: UsesLane);
+    private Task<TestSession> OpenAsync(TestDaemon daemon, uint window = 0, bool givesCredit = true) => TestSession.OpenAsync(daemon, window, givesCredit, usesFastPath: UsesFastPath);
 
-    private static async Task<int> SendUntilTheEndAsync(TestSession session, Proto.DeliveryLevel level)
+    private static async Task<int> SendUntilSessionEndsAsync(TestSession session, Proto.DeliveryLevel level)
     {
         for (var sent = 0; ; sent += 20)
         {
@@ -360,14 +360,14 @@ public class GroupServiceTests
         }
     }
 
-    private static async Task<RpcException> ReceiptsUntilTheEndAsync(TestSession session, List<Proto.Receipt> receipts, TaskCompletionSource underWay)
+    private static async Task<RpcException> ReadReceiptsUntilSessionEndsAsync(TestSession session, List<Proto.Receipt> receipts, TaskCompletionSource firstReceipt)
     {
         try
         {
             while (true)
             {
                 receipts.AddRange((await session.NextAsync(Proto.GroupEvent.EventOneofCase.Receipts)).Receipts.Receipts);
-                underWay.TrySetResult();   // messages are being delivered, and more are in flight
+                firstReceipt.TrySetResult();   // messages are being delivered, and more are in flight
             }
         }
         catch (RpcException ended)
@@ -376,18 +376,18 @@ public class GroupServiceTests
         }
     }
 
-    private static async Task<List<Proto.GroupMessage>> UntilGoneAsync(TestSession session, Proto.GroupMember gone)
+    private static async Task<List<Proto.GroupMessage>> ReadMessagesUntilMemberLeavesAsync(TestSession session, Proto.GroupMember leavingMember)
     {
         List<Proto.GroupMessage> messages = [];
         while (true)
         {
-            var happened = await session.NextAsync();
-            if (happened.EventCase == Proto.GroupEvent.EventOneofCase.Message) messages.Add(happened.Message);
-            else if (happened.EventCase == Proto.GroupEvent.EventOneofCase.Membership && happened.Membership.Left.Contains(gone)) return messages;
+            var groupEvent = await session.NextAsync();
+            if (groupEvent.EventCase == Proto.GroupEvent.EventOneofCase.Message) messages.Add(groupEvent.Message);
+            else if (groupEvent.EventCase == Proto.GroupEvent.EventOneofCase.Membership && groupEvent.Membership.Left.Contains(leavingMember)) return messages;
         }
     }
 
-    private static async Task<List<(string Text, ulong Seq, uint Index)>> MessagesAsync(TestSession session, int count)
+    private static async Task<List<(string Text, ulong Seq, uint Index)>> ReadMessagesAsync(TestSession session, int count)
     {
         List<(string, ulong, uint)> messages = [];
         while (messages.Count < count)

@@ -11,30 +11,30 @@ namespace Membership.Daemon.Tests.Groups;
 /// <summary>Tests resuming a group watch after a disconnect or a lost connection. The watch either continues without gaps or duplicates, or fails with an error that says why it cannot.</summary>
 public sealed class GroupWatchTests
 {
-    private static readonly TimeSpan Moment = TimeSpan.FromTicks(1);
+    private static readonly TimeSpan OneTick = TimeSpan.FromTicks(1);
 
     [Fact]
-    public async Task A_watch_after_any_position_gives_what_followed_then_what_comes()
+    public async Task Watch_resumed_after_any_position_returns_the_later_events_and_then_live_ones()
     {
         await using var daemons = await TestDaemons.StartAsync(2);
         await using var sender = await TestSession.OpenAsync(daemons[1]);
         await sender.JoinAsync("g");
         await sender.JoinAsync("other", handle: 2);
-        await sender.UntilMembersAsync(1);
-        await sender.UntilMembersAsync(1);
+        await sender.WaitForMemberCountAsync(1);
+        await sender.WaitForMemberCountAsync(1);
         using var channel = daemons[0].Connect();
         await using var first = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", Payloads = true });
-        await using var beside = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "other", Payloads = true });
+        await using var otherGroupWatch = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "other", Payloads = true });
         for (var i = 0; i < 40; i++) await sender.SendAsync($"{i}", handle: i % 4 == 0 ? 2U : 1U);
         await sender.SendAsync([ByteString.CopyFrom(new byte[40_000])]);   // large enough to be stored outside the circular buffer
         await sender.LeaveAsync();
-        var all = await first.UntilAsync(happened => happened.Membership is { Members.Count: 0 });
+        var all = await first.ReadUntilAsync(groupEvent => groupEvent.Membership is { Members.Count: 0 });
         Assert.Equal(33, all.Count);   // the initial membership, 30 small messages, the large message and the leave
 
         for (var at = 0; at < all.Count; at++)
         {
-            await using var again = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", Payloads = true, AfterPosition = all[at].Position, Boot = first.Boot });
-            foreach (var expected in all.Skip(at + 1)) Assert.Equal(Told(expected), Told(await again.NextAsync()));
+            await using var again = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", Payloads = true, AfterPosition = all[at].Position, Boot = first.Incarnation });
+            foreach (var expected in all.Skip(at + 1)) Assert.Equal(Summarize(expected), Summarize(await again.NextAsync()));
             if (at == all.Count - 1)
             {
                 await sender.JoinAsync("g", handle: 3);
@@ -42,12 +42,12 @@ public sealed class GroupWatchTests
             }
         }
 
-        static (ulong, long, string, int) Told(Proto.GroupEvent happened) =>
-            (happened.Position, happened.TNs, happened.Message?.Payload.ToStringUtf8() ?? $"{happened.Membership.Reason}", (int)(happened.Message?.Seq ?? 0));
+        static (ulong, long, string, int) Summarize(Proto.GroupEvent groupEvent) =>
+            (groupEvent.Position, groupEvent.TNs, groupEvent.Message?.Payload.ToStringUtf8() ?? $"{groupEvent.Membership.Reason}", (int)(groupEvent.Message?.Seq ?? 0));
     }
 
     [Fact]
-    public async Task A_watch_begins_with_a_position_that_it_can_be_resumed_after_also_where_nothing_has_happened()
+    public async Task Watch_starts_with_a_resumable_position_even_if_the_group_has_had_no_events()
     {
         await using var daemons = await TestDaemons.StartAsync(1);
         using var channel = daemons[0].Connect();
@@ -56,40 +56,40 @@ public sealed class GroupWatchTests
         await first.DisposeAsync();
         await using var session = await TestSession.OpenAsync(daemons[0]);
         await session.JoinAsync("g");
-        await session.UntilMembersAsync(1);
+        await session.WaitForMemberCountAsync(1);
 
-        await using var again = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = begin.Position, Boot = first.Boot });
+        await using var again = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = begin.Position, Boot = first.Incarnation });
 
         Assert.NotEqual(0UL, begin.Position);
         Assert.Equal(Proto.GroupReason.Join, (await again.NextAsync()).Membership.Reason);
     }
 
     [Fact]
-    public async Task Positions_that_cannot_be_resumed_after_are_refused_in_the_words_of_the_raw_ring_with_the_oldest_that_can()
+    public async Task Unresumable_positions_fail_with_the_error_codes_of_Subscribe_and_the_oldest_position()
     {
         await using var daemons = await TestDaemons.StartAsync(1);
         using var channel = daemons[0].Connect();
         await using var watch = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "other" });
         var last = (await watch.NextAsync()).Position;
 
-        var nobody = await RefusedAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = last, Boot = watch.Boot });
+        var notRecorded = await ExpectOutOfRangeAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = last, Boot = watch.Incarnation });
         await using var begun = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g" });
         var since = (await begun.NextAsync()).Position;
-        var before = await RefusedAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = last });
-        var ahead = await RefusedAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = since + 1 });
-        var beyondAll = await RefusedAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = ulong.MaxValue });
-        var elsewhere = await RefusedAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = since, Boot = "00000000000000ff" });
-        await OverwriteAsync(daemons[0], "g");
-        var overwritten = await RefusedAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = since });
+        var before = await ExpectOutOfRangeAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = last });
+        var ahead = await ExpectOutOfRangeAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = since + 1 });
+        var beyondAll = await ExpectOutOfRangeAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = ulong.MaxValue });
+        var otherIncarnation = await ExpectOutOfRangeAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = since, Boot = "00000000000000ff" });
+        await OverwriteLogAsync(daemons[0], "g");
+        var overwritten = await ExpectOutOfRangeAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = since });
 
-        Assert.Equal(("POSITION_GONE", "0"), (nobody.Reason, nobody.Oldest));
-        Assert.Contains("group g was not recorded continuously since position", nobody.Sentence, StringComparison.Ordinal);
+        Assert.Equal(("POSITION_GONE", "0"), (notRecorded.Reason, notRecorded.Oldest));
+        Assert.Contains("group g was not recorded continuously since position", notRecorded.Sentence, StringComparison.Ordinal);
         Assert.Equal(("POSITION_GONE", $"{since}"), (before.Reason, before.Oldest));
         Assert.Contains($"Restart the watch with after_position {since}, or with 0 for new events only.", before.Sentence, StringComparison.Ordinal);
         Assert.Equal(("POSITION_AHEAD", $"{since}"), (ahead.Reason, ahead.Oldest));
         Assert.Equal(("POSITION_AHEAD", $"{since}"), (beyondAll.Reason, beyondAll.Oldest));
-        Assert.Equal(("POSITION_GONE", "0"), (elsewhere.Reason, elsewhere.Oldest));
-        Assert.Contains(watch.Boot, elsewhere.Sentence, StringComparison.Ordinal);
+        Assert.Equal(("POSITION_GONE", "0"), (otherIncarnation.Reason, otherIncarnation.Oldest));
+        Assert.Contains(watch.Incarnation, otherIncarnation.Sentence, StringComparison.Ordinal);
         Assert.Equal("POSITION_GONE", overwritten.Reason);
         Assert.Contains("no longer available", overwritten.Sentence, StringComparison.Ordinal);
         await using var resumed = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = ulong.Parse(overwritten.Oldest), Payloads = true });
@@ -97,54 +97,54 @@ public sealed class GroupWatchTests
     }
 
     [Fact]
-    public async Task A_watch_that_does_not_read_is_cut_off_and_goes_on_after_the_position_it_was_told()
+    public async Task Stalled_watch_is_disconnected_and_can_resume_from_the_position_in_the_notice()
     {
-        var time = new HandTime();
+        var time = new ManualTimeProvider();
         await using var daemons = await TestDaemons.StartAsync(1, time);
         await using var sender = await TestSession.OpenAsync(daemons[0]);
-        var held = new HeldWriter();
-        var watching = daemons[0].Groups.WatchGroup(new Proto.WatchGroupRequest { Group = "g", Payloads = true }, held, new NoContext());
-        await held.IsHeld.WaitAsync(TestDaemons.Limit);
+        var writer = new BlockingWriter();
+        var watching = daemons[0].Groups.WatchGroup(new Proto.WatchGroupRequest { Group = "g", Payloads = true }, writer, new StubServerCallContext());
+        await writer.Blocked.WaitAsync(TestDaemons.Limit);
         await sender.JoinAsync("g");
-        await sender.UntilMembersAsync(1);
+        await sender.WaitForMemberCountAsync(1);
         await sender.SendAsync("1");
         await sender.NextMessageAsync();
 
-        time.Pass(GroupSession.StallTimeout - Moment);
+        time.Advance(GroupSession.StallTimeout - OneTick);
         Assert.Equal(0, daemons[0].Groups.Clients.DisconnectedAsSlow);
-        time.Pass(TimeSpan.FromSeconds(1));
-        await UntilAsync(() => daemons[0].Log.Of(6018).Count == 1);
-        held.GoOn();
+        time.Advance(TimeSpan.FromSeconds(1));
+        await WaitUntilAsync(() => daemons[0].Log.GetLines(6018).Count == 1);
+        writer.Release();
         await watching.WaitAsync(TestDaemons.Limit);
         await sender.LeaveAsync();
         Assert.Empty((await sender.NextMembershipAsync()).Members);
         await using var other = await TestSession.OpenAsync(daemons[0]);
         await other.JoinAsync("g");
-        await other.UntilMembersAsync(1);
+        await other.WaitForMemberCountAsync(1);
         using var channel = daemons[0].Connect();
-        var cut = held.Events[^1].Cut;
-        await using var again = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", Payloads = true, AfterPosition = cut.Resume, Boot = held.Boot });
-        var missed = await again.UntilAsync(happened => happened.Membership?.Joined.Contains(other.Self) == true);
+        var cut = writer.Events[^1].Cut;
+        await using var again = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", Payloads = true, AfterPosition = cut.Resume, Boot = writer.Incarnation });
+        var missed = await again.ReadUntilAsync(groupEvent => groupEvent.Membership?.Joined.Contains(other.Self) == true);
 
         Assert.Equal((1, "did not read"), (daemons[0].Groups.Clients.DisconnectedAsSlow, cut.Reason.Contains("did not read", StringComparison.Ordinal) ? "did not read" : cut.Reason));
         Assert.Contains($"Restart the watch with after_position {cut.Resume}.", cut.Reason, StringComparison.Ordinal);
-        var all = held.Events.Where(happened => happened.Cut is null).Concat(missed).Skip(1).ToList();   // the first event is the initial membership
-        Assert.Equal(all.Select(happened => happened.Position).Distinct().Order(), all.Select(happened => happened.Position));
-        Assert.Equal(["join", "1", "leave", "join"], all.Select(happened => happened.Message?.Payload.ToStringUtf8() ?? $"{happened.Membership.Reason}".ToLowerInvariant()));
+        var all = writer.Events.Where(groupEvent => groupEvent.Cut is null).Concat(missed).Skip(1).ToList();   // the first event is the initial membership
+        Assert.Equal(all.Select(groupEvent => groupEvent.Position).Distinct().Order(), all.Select(groupEvent => groupEvent.Position));
+        Assert.Equal(["join", "1", "leave", "join"], all.Select(groupEvent => groupEvent.Message?.Payload.ToStringUtf8() ?? $"{groupEvent.Membership.Reason}".ToLowerInvariant()));
     }
 
     [Fact]
-    public async Task A_watch_that_does_not_even_take_the_notice_ends_with_a_status_that_says_what_to_do()
+    public async Task Watch_that_does_not_read_its_disconnect_notice_fails_with_instructions_to_resume()
     {
-        var time = new HandTime();
+        var time = new ManualTimeProvider();
         await using var daemons = await TestDaemons.StartAsync(1, time);
-        var held = new HeldWriter();
-        var watching = daemons[0].Groups.WatchGroup(new Proto.WatchGroupRequest { Group = "g" }, held, new NoContext());
-        await held.IsHeld.WaitAsync(TestDaemons.Limit);
+        var writer = new BlockingWriter();
+        var watching = daemons[0].Groups.WatchGroup(new Proto.WatchGroupRequest { Group = "g" }, writer, new StubServerCallContext());
+        await writer.Blocked.WaitAsync(TestDaemons.Limit);
 
         while (!watching.IsCompleted)
         {
-            time.Pass(TimeSpan.FromSeconds(5));
+            time.Advance(TimeSpan.FromSeconds(5));
             await Task.WhenAny(watching, Task.Delay(1));   // give the disconnect time to reach the call
         }
 
@@ -155,70 +155,70 @@ public sealed class GroupWatchTests
     }
 
     [Fact]
-    public async Task A_session_that_was_cut_off_reads_up_to_its_next_join_what_it_missed()
+    public async Task Disconnected_session_can_read_the_events_it_missed_up_to_its_next_join()
     {
-        var time = new HandTime();
+        var time = new ManualTimeProvider();
         await using var daemons = await TestDaemons.StartAsync(2, time);
         await using var sender = await TestSession.OpenAsync(daemons[1], window: uint.MaxValue, givesCredit: false);
         await sender.JoinAsync("g");
-        await sender.UntilMembersAsync(1);
-        await using var stingy = await TestSession.OpenAsync(daemons[0], window: 8 * 1024, givesCredit: false);
-        await stingy.JoinAsync("g");
-        await sender.UntilMembersAsync(2);
+        await sender.WaitForMemberCountAsync(1);
+        await using var noCreditSession = await TestSession.OpenAsync(daemons[0], window: 8 * 1024, givesCredit: false);
+        await noCreditSession.JoinAsync("g");
+        await sender.WaitForMemberCountAsync(2);
         await sender.SendAsync(Enumerable.Range(0, 50).Select(number => ByteString.CopyFromUtf8($"{number}".PadRight(1000))));
-        await sender.ReceiptsAsync(50);
-        var (own, cut) = await UntilCutAsync(stingy, time);
+        await sender.ReadReceiptsAsync(50);
+        var (sessionEvents, cut) = await ReadUntilDisconnectedAsync(noCreditSession, time);
 
         await sender.SendAsync("while nobody here was in it");
-        await sender.ReceiptsAsync(1);
+        await sender.ReadReceiptsAsync(1);
         await using var again = await TestSession.OpenAsync(daemons[0]);
         await again.JoinAsync("g");
         var join = await again.NextAsync(Proto.GroupEvent.EventOneofCase.Membership);
         using var channel = daemons[0].Connect();
         await using var watch = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", Payloads = true, AfterPosition = cut.Resume, Boot = again.Opened.Boot });
-        var missed = await watch.UntilAsync(happened => happened.Position >= join.Position);
+        var missed = await watch.ReadUntilAsync(groupEvent => groupEvent.Position >= join.Position);
 
         Assert.Contains("Open a new session and rejoin. To read a group's missed events, call WatchGroup with payloads after that position", cut.Reason, StringComparison.Ordinal);
-        Assert.Equal(own[^1].Position, cut.Resume);
+        Assert.Equal(sessionEvents[^1].Position, cut.Resume);
         Assert.Equal(join.Position, missed[^1].Position);
-        var texts = own.Concat(missed).Where(happened => happened.Message is not null).Select(happened => happened.Message.Payload.ToStringUtf8().TrimEnd());
+        var texts = sessionEvents.Concat(missed).Where(groupEvent => groupEvent.Message is not null).Select(groupEvent => groupEvent.Message.Payload.ToStringUtf8().TrimEnd());
         Assert.Equal([.. Enumerable.Range(0, 50).Select(number => $"{number}"), "while nobody here was in it"], texts);
         Assert.Equal(
             [Proto.GroupReason.Join, Proto.GroupReason.ProcessDown, Proto.GroupReason.Join],
-            own.Concat(missed).Where(happened => happened.Membership is not null).Select(happened => happened.Membership.Reason));
+            sessionEvents.Concat(missed).Where(groupEvent => groupEvent.Membership is not null).Select(groupEvent => groupEvent.Membership.Reason));
     }
 
     [Fact]
-    public async Task A_group_is_recorded_for_a_client_that_was_cut_off_for_thirty_seconds_and_no_longer()
+    public async Task Group_is_retained_for_thirty_seconds_after_its_last_client_disconnects()
     {
-        var time = new HandTime();
+        var time = new ManualTimeProvider();
         await using var daemons = await TestDaemons.StartAsync(1, time);
         using var channel = daemons[0].Connect();
         await using var watch = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g" });
         var begin = (await watch.NextAsync()).Position;
         await watch.DisposeAsync();
-        await UntilAsync(() => daemons[0].Groups.WatchCount == 0);
+        await WaitUntilAsync(() => daemons[0].Groups.WatchCount == 0);
         var request = new Proto.WatchGroupRequest { Group = "g", AfterPosition = begin };
 
-        time.Pass(RetainedGroups.RetentionPeriod - RetainedGroups.ExpiryCheckInterval);
-        await using (var early = await Watch.BeginAsync(daemons[0], channel, request)) Assert.Equal(watch.Boot, early.Boot);
-        await UntilAsync(() => daemons[0].Groups.WatchCount == 0);
-        time.Pass(RetainedGroups.RetentionPeriod - RetainedGroups.ExpiryCheckInterval);   // the retention period counts from the most recent watch
-        await using (var later = await Watch.BeginAsync(daemons[0], channel, request)) Assert.Equal(watch.Boot, later.Boot);
-        await UntilAsync(() => daemons[0].Groups.WatchCount == 0);
-        await UntilAsync(() =>
+        time.Advance(RetainedGroups.RetentionPeriod - RetainedGroups.ExpiryCheckInterval);
+        await using (var early = await Watch.BeginAsync(daemons[0], channel, request)) Assert.Equal(watch.Incarnation, early.Incarnation);
+        await WaitUntilAsync(() => daemons[0].Groups.WatchCount == 0);
+        time.Advance(RetainedGroups.RetentionPeriod - RetainedGroups.ExpiryCheckInterval);   // the retention period counts from the most recent watch
+        await using (var later = await Watch.BeginAsync(daemons[0], channel, request)) Assert.Equal(watch.Incarnation, later.Incarnation);
+        await WaitUntilAsync(() => daemons[0].Groups.WatchCount == 0);
+        await WaitUntilAsync(() =>
         {
-            time.Pass(RetainedGroups.RetentionPeriod + RetainedGroups.ExpiryCheckInterval);
+            time.Advance(RetainedGroups.RetentionPeriod + RetainedGroups.ExpiryCheckInterval);
             return !daemons[0].Groups.HasRetainedGroups;
         });
 
-        Assert.Equal("POSITION_GONE", (await RefusedAsync(daemons[0], channel, request)).Reason);
+        Assert.Equal("POSITION_GONE", (await ExpectOutOfRangeAsync(daemons[0], channel, request)).Reason);
     }
 
     [Fact]
-    public async Task Of_many_groups_a_daemon_keeps_those_of_the_latest_cuts()
+    public async Task At_the_retention_limit_the_daemon_keeps_the_most_recently_disconnected_groups()
     {
-        await using var daemons = await TestDaemons.StartAsync(1, new HandTime());
+        await using var daemons = await TestDaemons.StartAsync(1, new ManualTimeProvider());
         using var channel = daemons[0].Connect();
         ulong first = 0;
         for (var i = 0; i <= RetainedGroups.Max; i++)
@@ -227,20 +227,20 @@ public sealed class GroupWatchTests
             var begin = (await watch.NextAsync()).Position;
             if (i == 0) first = begin;
             await watch.DisposeAsync();
-            await UntilAsync(() => daemons[0].Groups.WatchCount == 0);
+            await WaitUntilAsync(() => daemons[0].Groups.WatchCount == 0);
         }
 
-        Assert.Equal("0", (await RefusedAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g0", AfterPosition = first })).Oldest);
+        Assert.Equal("0", (await ExpectOutOfRangeAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g0", AfterPosition = first })).Oldest);
         await using var second = await Watch.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g1", AfterPosition = first + 1 });
     }
 
-    private static async Task UntilAsync(Func<bool> isSo)
+    private static async Task WaitUntilAsync(Func<bool> condition)
     {
-        using var limit = new CancellationTokenSource(TestDaemons.Limit);
-        while (!isSo()) await Task.Delay(1, limit.Token);
+        using var timeout = new CancellationTokenSource(TestDaemons.Limit);
+        while (!condition()) await Task.Delay(1, timeout.Token);
     }
 
-    private static async Task<(List<Proto.GroupEvent> Events, Proto.Cut Cut)> UntilCutAsync(TestSession session, HandTime time)
+    private static async Task<(List<Proto.GroupEvent> Events, Proto.Cut Cut)> ReadUntilDisconnectedAsync(TestSession session, ManualTimeProvider time)
     {
         List<Proto.GroupEvent> events = [];
         while (true)
@@ -248,16 +248,16 @@ public sealed class GroupWatchTests
             var next = session.NextAsync();
             while (!next.IsCompleted)
             {
-                time.Pass(GroupSession.StallTimeout / 4);
+                time.Advance(GroupSession.StallTimeout / 4);
                 await Task.WhenAny(next, Task.Delay(1));   // give the timers that became due time to run
             }
-            var happened = await next;
-            if (happened.Cut is { } cut) return (events, cut);
-            if (happened.Position > 0) events.Add(happened);
+            var groupEvent = await next;
+            if (groupEvent.Cut is { } cut) return (events, cut);
+            if (groupEvent.Position > 0) events.Add(groupEvent);
         }
     }
 
-    private static async Task<(string? Reason, string Oldest, string Sentence)> RefusedAsync(TestDaemon daemon, GrpcChannel channel, Proto.WatchGroupRequest request)
+    private static async Task<(string? Reason, string Oldest, string Sentence)> ExpectOutOfRangeAsync(TestDaemon daemon, GrpcChannel channel, Proto.WatchGroupRequest request)
     {
         using var call = daemon.Client(channel).WatchGroup(request);
         var refused = await Assert.ThrowsAsync<RpcException>(() => call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(TestDaemons.Limit));
@@ -266,16 +266,16 @@ public sealed class GroupWatchTests
         return (error?.Reason, error?.Metadata["oldest_position"] ?? "", refused.Status.Detail);
     }
 
-    private static async Task OverwriteAsync(TestDaemon daemon, string group)
+    private static async Task OverwriteLogAsync(TestDaemon daemon, string group)
     {
         await using var sender = await TestSession.OpenAsync(daemon);
         await sender.JoinAsync(group, withoutOwn: true);
-        await sender.UntilMembersAsync(1);
+        await sender.WaitForMemberCountAsync(1);
         var payload = ByteString.CopyFrom(new byte[16 * 1000]);
         for (var sent = 0; sent < 1200; sent += 100)
         {
             await sender.SendAsync(Enumerable.Repeat(payload, 100));
-            await sender.ReceiptsAsync(100);
+            await sender.ReadReceiptsAsync(100);
         }
     }
 
@@ -287,25 +287,25 @@ public sealed class GroupWatchTests
 
         private Watch(AsyncServerStreamingCall<Proto.WatchGroupResponse> call) => _call = call;
 
-        public string Boot { get; private set; } = "";
+        public string Incarnation { get; private set; } = "";
 
         public static async Task<Watch> BeginAsync(TestDaemon daemon, GrpcChannel channel, Proto.WatchGroupRequest request)
         {
             var watch = new Watch(daemon.Client(channel).WatchGroup(request));
-            await watch.MoveAsync();
-            watch.Boot = watch._call.ResponseStream.Current.Boot;
-            Assert.Equal(16, watch.Boot.Length);
+            await watch.ReadResponseAsync();
+            watch.Incarnation = watch._call.ResponseStream.Current.Boot;
+            Assert.Equal(16, watch.Incarnation.Length);
             return watch;
         }
 
         public async Task<Proto.GroupEvent> NextAsync()
         {
-            while (_events.Count == 0) await MoveAsync();
+            while (_events.Count == 0) await ReadResponseAsync();
             return _events.Dequeue();
         }
 
         /// <summary>Reads events up to and including the first one that satisfies the predicate.</summary>
-        public async Task<List<Proto.GroupEvent>> UntilAsync(Func<Proto.GroupEvent, bool> isLast)
+        public async Task<List<Proto.GroupEvent>> ReadUntilAsync(Func<Proto.GroupEvent, bool> isLast)
         {
             List<Proto.GroupEvent> events = [];
             do events.Add(await NextAsync());
@@ -319,38 +319,38 @@ public sealed class GroupWatchTests
             return ValueTask.CompletedTask;
         }
 
-        private async Task MoveAsync()
+        private async Task ReadResponseAsync()
         {
             Assert.True(await _call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(TestDaemons.Limit));
-            foreach (var happened in _call.ResponseStream.Current.Events) _events.Enqueue(happened);
+            foreach (var groupEvent in _call.ResponseStream.Current.Events) _events.Enqueue(groupEvent);
         }
     }
 
     /// <summary>A fake WatchGroup response stream that blocks the first write until the test releases it. Later writes complete immediately.</summary>
-    private sealed class HeldWriter : IServerStreamWriter<EncodedResponse>
+    private sealed class BlockingWriter : IServerStreamWriter<EncodedResponse>
     {
-        private readonly TaskCompletionSource _held = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        private readonly TaskCompletionSource _goOn = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly TaskCompletionSource _blocked = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public Task IsHeld => _held.Task;
+        public Task Blocked => _blocked.Task;
 
         public List<Proto.GroupEvent> Events { get; } = [];
 
-        public string Boot { get; private set; } = "";
+        public string Incarnation { get; private set; } = "";
 
         public WriteOptions? WriteOptions { get; set; }
 
-        public void GoOn() => _goOn.SetResult();
+        public void Release() => _released.SetResult();
 
         public Task WriteAsync(EncodedResponse message) => WriteAsync(message, CancellationToken.None);
 
         public Task WriteAsync(EncodedResponse message, CancellationToken cancellationToken)
         {
             var response = Proto.WatchGroupResponse.Parser.ParseFrom(message.Bytes.Span);
-            if (response.Boot.Length > 0) Boot = response.Boot;
+            if (response.Boot.Length > 0) Incarnation = response.Boot;
             Events.AddRange(response.Events);
-            _held.TrySetResult();
-            return _goOn.Task.WaitAsync(cancellationToken);
+            _blocked.TrySetResult();
+            return _released.Task.WaitAsync(cancellationToken);
         }
     }
 }

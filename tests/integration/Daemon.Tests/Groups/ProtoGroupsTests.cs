@@ -8,10 +8,10 @@ namespace Membership.Daemon.Tests.Groups;
 public sealed class ProtoGroupsTests
 {
     [Fact]
-    public void Each_cause_has_its_own_name_in_the_contract() =>
+    public void Every_group_change_reason_maps_to_the_proto_value_of_the_same_name() =>
         Assert.All(Enum.GetValues<GroupReason>(), reason => Assert.Equal(reason.ToString(), ProtoGroups.ToProtoReason(reason).ToString()));
 
     [Fact]
-    public void A_cause_that_nobody_knows_fails_loudly() =>
+    public void Unknown_group_change_reason_throws() =>
         Assert.Throws<UnreachableException>(() => ProtoGroups.ToProtoReason((GroupReason)Enum.GetValues<GroupReason>().Length));
 }

@@ -7,7 +7,7 @@ namespace Membership.Tests.Groups;
 /// <summary>The error codes and messages of rejected joins, which must be the same for a real daemon and for a test cluster. This file is linked into the test projects of both.</summary>
 internal static class SessionRefusals
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     private static readonly (uint Handle, string Reason, string Message)[] Expected =
     [
@@ -20,7 +20,7 @@ internal static class SessionRefusals
     ];
 
     /// <summary>Sends a sequence of valid and invalid joins, and asserts that exactly the expected ones are rejected.</summary>
-    public static async Task HoldAsync(Proto.GroupService.GroupServiceClient client)
+    public static async Task AssertJoinRejectionsAsync(Proto.GroupService.GroupServiceClient client)
     {
         using var session = client.Session();
         List<(uint Handle, string Reason, string Message)> refused = [];
@@ -34,7 +34,7 @@ internal static class SessionRefusals
         await JoinAsync(session, 9999, "one too many", refused);
         await JoinAsync(session, 1, "one too many", refused);
         await session.RequestStream.WriteAsync(new Proto.GroupRequest { Leave = new Proto.LeaveGroup { Handle = 1 } });
-        await UntilAsync(session, happened => happened.Membership is { Handle: 1, Left.Count: 1 }, refused);
+        await ReadUntilAsync(session, groupEvent => groupEvent.Membership is { Handle: 1, Left.Count: 1 }, refused);
         await JoinAsync(session, 9999, "one too many", refused);   // the session is below the group limit again
 
         Xunit.Assert.Equal(Expected, refused);
@@ -44,20 +44,20 @@ internal static class SessionRefusals
         AsyncDuplexStreamingCall<Proto.GroupRequest, Proto.GroupResponse> session, uint handle, string group, List<(uint Handle, string Reason, string Message)> refused)
     {
         await session.RequestStream.WriteAsync(new Proto.GroupRequest { Join = new Proto.JoinGroup { Handle = handle, Group = group } });
-        await UntilAsync(session, happened => happened.Refused?.Handle == handle || happened.Membership is { Joined.Count: 1 } joined && joined.Handle == handle, refused);
+        await ReadUntilAsync(session, groupEvent => groupEvent.Refused?.Handle == handle || groupEvent.Membership is { Joined.Count: 1 } joined && joined.Handle == handle, refused);
     }
 
     // A response may hold several events. Only one request is outstanding at a time, so the awaited event is the last one in its response.
-    private static async Task UntilAsync(
+    private static async Task ReadUntilAsync(
         AsyncDuplexStreamingCall<Proto.GroupRequest, Proto.GroupResponse> session, Func<Proto.GroupEvent, bool> isLast, List<(uint Handle, string Reason, string Message)> refused)
     {
-        for (var isOver = false; !isOver;)
+        for (var isDone = false; !isDone;)
         {
-            Xunit.Assert.True(await session.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Limit), "the session ended");
-            foreach (var happened in session.ResponseStream.Current.Events)
+            Xunit.Assert.True(await session.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout), "the session ended");
+            foreach (var groupEvent in session.ResponseStream.Current.Events)
             {
-                if (happened.Refused is { } refusal) refused.Add((refusal.Handle, refusal.Reason, refusal.Message));
-                isOver |= isLast(happened);
+                if (groupEvent.Refused is { } refusal) refused.Add((refusal.Handle, refusal.Reason, refusal.Message));
+                isDone |= isLast(groupEvent);
             }
         }
     }

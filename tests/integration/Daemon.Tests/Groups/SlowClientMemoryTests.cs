@@ -6,37 +6,37 @@ using Xunit.Abstractions;
 namespace Membership.Daemon.Tests.Groups;
 
 /// <summary>Measures the memory that the daemon uses for clients that do not read. The measurement covers the whole process, so no other test may run at the same time.</summary>
-[Collection(AloneCollection.Name)]
+[Collection(NonParallelCollection.Name)]
 public sealed class SlowClientMemoryTests(ITestOutputHelper output)
 {
     [Fact]
-    public async Task A_hundred_clients_that_do_not_read_cost_less_than_sixty_four_mebibytes()
+    public async Task Hundred_clients_that_do_not_read_use_less_than_64_MiB()
     {
-        const int Deaf = 100, Messages = 30_000;
+        const int StalledClients = 100, Messages = 30_000;
         await using var daemons = await TestDaemons.StartAsync(1);
-        await using var good = await TestSession.OpenAsync(daemons[0]);
-        await good.JoinAsync("g");
-        await good.UntilMembersAsync(1);
-        await SendAllAsync(good, Messages);   // fill the log before taking the baseline
+        await using var readingSession = await TestSession.OpenAsync(daemons[0]);
+        await readingSession.JoinAsync("g");
+        await readingSession.WaitForMemberCountAsync(1);
+        await SendAllAsync(readingSession, Messages);   // fill the log before taking the baseline
         var before = GC.GetTotalMemory(forceFullCollection: true);
         var sessions = new List<TestSession>();
-        for (var i = 0; i < Deaf; i++)
+        for (var i = 0; i < StalledClients; i++)
         {
-            sessions.Add(await TestSession.OpenAsync(daemons[0], window: uint.MaxValue, channel: Narrow(daemons[0].Socket)));
+            sessions.Add(await TestSession.OpenAsync(daemons[0], window: uint.MaxValue, channel: OpenSmallWindowChannel(daemons[0].Socket)));
             await sessions[^1].JoinAsync("g");
         }
-        await good.UntilMembersAsync(Deaf + 1);
+        await readingSession.WaitForMemberCountAsync(StalledClients + 1);
 
-        await SendAllAsync(good, Messages);
+        await SendAllAsync(readingSession, Messages);
 
-        var more = GC.GetTotalMemory(forceFullCollection: true) - before;
-        output.WriteLine($"Memory grew by {more / 1048576.0:F1} MiB with {Deaf} clients, including the clients' own buffers in this process");
-        Assert.InRange(more, long.MinValue, 64L * 1024 * 1024);
+        var growthBytes = GC.GetTotalMemory(forceFullCollection: true) - before;
+        output.WriteLine($"Memory grew by {growthBytes / 1048576.0:F1} MiB with {StalledClients} clients, including the clients' own buffers in this process");
+        Assert.InRange(growthBytes, long.MinValue, 64L * 1024 * 1024);
         foreach (var session in sessions) await session.DisposeAsync();
     }
 
     // Opens a channel with the smallest buffers that HTTP/2 allows, because the client's memory is measured too.
-    private static GrpcChannel Narrow(string path) => GrpcChannel.ForAddress("http://localhost", new GrpcChannelOptions
+    private static GrpcChannel OpenSmallWindowChannel(string path) => GrpcChannel.ForAddress("http://localhost", new GrpcChannelOptions
     {
         DisposeHttpClient = true,
         HttpHandler = new SocketsHttpHandler
@@ -56,7 +56,7 @@ public sealed class SlowClientMemoryTests(ITestOutputHelper output)
         for (var sent = 0; sent < count; sent += 500)
         {
             await session.SendAsync(Enumerable.Range(0, 500).Select(_ => ByteString.CopyFrom(new byte[1024])));
-            for (var got = 0; got < 500; got++) await session.NextMessageAsync();
+            for (var received = 0; received < 500; received++) await session.NextMessageAsync();
         }
     }
 }

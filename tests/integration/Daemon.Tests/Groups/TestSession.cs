@@ -11,7 +11,7 @@ internal sealed class TestSession : IAsyncDisposable
     private readonly GrpcChannel _channel;
     private readonly AsyncDuplexStreamingCall<Proto.GroupRequest, Proto.GroupResponse> _call;
     private readonly Queue<Proto.GroupEvent> _events = new();
-    private TestLane? _lane;
+    private TestFastPathClient? _fastPath;
 
     private TestSession(GrpcChannel channel, AsyncDuplexStreamingCall<Proto.GroupRequest, Proto.GroupResponse> call) => (_channel, _call) = (channel, call);
 
@@ -22,23 +22,23 @@ internal sealed class TestSession : IAsyncDisposable
     /// <summary>Whether the session grants flow-control credit for every event that it receives.</summary>
     public bool GivesCredit { get; init; } = true;
 
-    public static async Task<TestSession> OpenAsync(TestDaemon daemon, uint window = 0, bool givesCredit = true, GrpcChannel? channel = null, bool usesLane = false, bool readsRuns = false)
+    public static async Task<TestSession> OpenAsync(TestDaemon daemon, uint window = 0, bool givesCredit = true, GrpcChannel? channel = null, bool usesFastPath = false, bool readsRuns = false)
     {
         channel ??= daemon.Connect();
         var session = new TestSession(channel, daemon.Client(channel).Session()) { GivesCredit = givesCredit };
-        await session.AskAsync(new Proto.GroupRequest { Open = new Proto.OpenSession { Name = "test", WindowBytes = window, Lane = usesLane, Runs = readsRuns } });
+        await session.WriteRequestAsync(new Proto.GroupRequest { Open = new Proto.OpenSession { Name = "test", WindowBytes = window, Lane = usesFastPath, Runs = readsRuns } });
         session.Opened = (await session.NextAsync()).Opened;
         session.Self = session.Opened.Self;
-        Assert.Equal(usesLane, !session.Opened.Lane.IsEmpty);
-        if (usesLane) session._lane = await TestLane.TakeAsync(daemon, session.Opened.Lane) ?? throw new InvalidOperationException("the daemon rejected the fast-path ticket that it issued");
+        Assert.Equal(usesFastPath, !session.Opened.Lane.IsEmpty);
+        if (usesFastPath) session._fastPath = await TestFastPathClient.ConnectAsync(daemon, session.Opened.Lane) ?? throw new InvalidOperationException("the daemon rejected the fast-path ticket that it issued");
         return session;
     }
 
-    public async Task AskAsync(Proto.GroupRequest request)
+    public async Task WriteRequestAsync(Proto.GroupRequest request)
     {
         try
         {
-            await (_lane?.WriteAsync(request) ?? _call.RequestStream.WriteAsync(request)).WaitAsync(TestDaemons.Limit);
+            await (_fastPath?.WriteAsync(request) ?? _call.RequestStream.WriteAsync(request)).WaitAsync(TestDaemons.Limit);
         }
         catch (IOException ended)
         {
@@ -47,16 +47,16 @@ internal sealed class TestSession : IAsyncDisposable
     }
 
     public Task JoinAsync(string group, uint handle = 1, bool withoutOwn = false) =>
-        AskAsync(new Proto.GroupRequest { Join = new Proto.JoinGroup { Handle = handle, Group = group, WithoutOwn = withoutOwn } });
+        WriteRequestAsync(new Proto.GroupRequest { Join = new Proto.JoinGroup { Handle = handle, Group = group, WithoutOwn = withoutOwn } });
 
-    public Task LeaveAsync(uint handle = 1) => AskAsync(new Proto.GroupRequest { Leave = new Proto.LeaveGroup { Handle = handle } });
+    public Task LeaveAsync(uint handle = 1) => WriteRequestAsync(new Proto.GroupRequest { Leave = new Proto.LeaveGroup { Handle = handle } });
 
     public Task SendAsync(string text, uint handle = 1) => SendAsync([ByteString.CopyFromUtf8(text)], handle);
 
     public Task SendAsync(IEnumerable<ByteString> payloads, uint handle = 1, bool withoutReceipts = false, Proto.DeliveryLevel level = Proto.DeliveryLevel.Agreed) =>
-        AskAsync(new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = handle, Payloads = { payloads }, WithoutReceipts = withoutReceipts, Level = level } });
+        WriteRequestAsync(new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = handle, Payloads = { payloads }, WithoutReceipts = withoutReceipts, Level = level } });
 
-    public Task CompleteAsync() => _lane?.WriteAsync(new Proto.GroupRequest()) ?? _call.RequestStream.CompleteAsync();
+    public Task CompleteAsync() => _fastPath?.WriteAsync(new Proto.GroupRequest()) ?? _call.RequestStream.CompleteAsync();
 
     /// <summary>Reads the next event. Throws if the stream has ended.</summary>
     public async Task<Proto.GroupEvent> NextAsync() => await NextOrEndAsync() ?? throw new InvalidOperationException("the stream ended");
@@ -66,10 +66,10 @@ internal sealed class TestSession : IAsyncDisposable
     {
         while (_events.Count == 0)
         {
-            if (await ResponseAsync() is not { } response) return null;
-            foreach (var happened in response.Events) _events.Enqueue(happened);
+            if (await ReadResponseAsync() is not { } response) return null;
+            foreach (var groupEvent in response.Events) _events.Enqueue(groupEvent);
             var bytes = response.Events.Where(e => e.Position > 0).Sum(e => e.CalculateSize());
-            if (GivesCredit && bytes > 0) await AskAsync(new Proto.GroupRequest { Credit = new Proto.Credit { Bytes = (ulong)bytes } });
+            if (GivesCredit && bytes > 0) await WriteRequestAsync(new Proto.GroupRequest { Credit = new Proto.Credit { Bytes = (ulong)bytes } });
         }
         return _events.Dequeue();
     }
@@ -79,8 +79,8 @@ internal sealed class TestSession : IAsyncDisposable
     {
         while (true)
         {
-            var happened = await NextAsync();
-            if (happened.EventCase == kind) return happened;
+            var groupEvent = await NextAsync();
+            if (groupEvent.EventCase == kind) return groupEvent;
         }
     }
 
@@ -88,10 +88,10 @@ internal sealed class TestSession : IAsyncDisposable
 
     public async Task<Proto.GroupMessage> NextMessageAsync() => (await NextAsync(Proto.GroupEvent.EventOneofCase.Message)).Message;
 
-    public async Task<Proto.GroupRefused> NextRefusalAsync() => (await NextAsync(Proto.GroupEvent.EventOneofCase.Refused)).Refused;
+    public async Task<Proto.GroupRefused> NextRejectionAsync() => (await NextAsync(Proto.GroupEvent.EventOneofCase.Refused)).Refused;
 
     /// <summary>Reads events until a membership change with the given number of members arrives.</summary>
-    public async Task<Proto.GroupMembership> UntilMembersAsync(int count)
+    public async Task<Proto.GroupMembership> WaitForMemberCountAsync(int count)
     {
         while (true)
         {
@@ -101,7 +101,7 @@ internal sealed class TestSession : IAsyncDisposable
     }
 
     /// <summary>Reads at least the given number of receipts, and skips all other events.</summary>
-    public async Task<List<Proto.Receipt>> ReceiptsAsync(int count)
+    public async Task<List<Proto.Receipt>> ReadReceiptsAsync(int count)
     {
         List<Proto.Receipt> receipts = [];
         while (receipts.Count < count) receipts.AddRange((await NextAsync(Proto.GroupEvent.EventOneofCase.Receipts)).Receipts.Receipts);
@@ -113,12 +113,12 @@ internal sealed class TestSession : IAsyncDisposable
     {
         _call.Dispose();
         _channel.Dispose();
-        if (_lane is { } lane) await lane.DisposeAsync();
+        if (_fastPath is { } fastPath) await fastPath.DisposeAsync();
     }
 
-    private async Task<Proto.GroupResponse?> ResponseAsync()
+    private async Task<Proto.GroupResponse?> ReadResponseAsync()
     {
-        if (_lane is { } lane && await lane.NextAsync() is { } response) return response;
+        if (_fastPath is { } fastPath && await fastPath.NextAsync() is { } response) return response;
         return await _call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(TestDaemons.Limit) ? _call.ResponseStream.Current : null;
     }
 }

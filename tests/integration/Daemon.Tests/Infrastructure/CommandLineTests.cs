@@ -10,7 +10,7 @@ namespace Membership.Daemon.Tests.Infrastructure;
 public sealed class CommandLineTests
 {
     [Fact]
-    public void Options_take_their_value_behind_a_space_or_an_equals_sign()
+    public void Option_value_may_follow_a_space_or_an_equals_sign()
     {
         var line = CommandLine.Parse(["--config", "/a", "--node=n1", "--log-level", "debug", "--log-format=json", "--allow-fault-injection"]);
 
@@ -42,7 +42,7 @@ public sealed class CommandLineTests
     [InlineData("--page here", "is invalid; expected an address and port")]
     [InlineData("--effective", "requires --check-config")]
     [InlineData("stray", "unknown option stray")]
-    public void A_wrong_command_line_ends_with_code_64_and_what_would_be_right(string arguments, string expected)
+    public void Invalid_command_line_fails_with_exit_code_64_and_an_explanation(string arguments, string expected)
     {
         var refused = Assert.Throws<StartException>(() => CommandLine.Parse(arguments.Split(' ')));
 
@@ -53,7 +53,7 @@ public sealed class CommandLineTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void The_service_manager_is_told_on_a_path_or_an_abstract_name(bool isAbstract)
+    public void Systemd_is_notified_through_a_path_or_an_abstract_socket(bool isAbstract)
     {
         var name = Path.Combine(Path.GetTempPath(), $"notify-{Guid.NewGuid():N}");
         using var listener = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
@@ -72,7 +72,7 @@ public sealed class CommandLineTests
     }
 
     [Fact]
-    public async Task A_daemon_that_cannot_start_tells_the_service_manager_why()
+    public async Task Startup_failure_is_reported_to_systemd_with_its_reason()
     {
         var name = $"notify-{Guid.NewGuid():N}";
         using var listener = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { ReceiveTimeout = 10_000 };
@@ -80,15 +80,15 @@ public sealed class CommandLineTests
         var start = new ProcessStartInfo(Path.Combine(AppContext.BaseDirectory, "membershipd"), ["--config", "/nonexistent/m.yaml"]) { RedirectStandardError = true, Environment = { ["NOTIFY_SOCKET"] = "@" + name } };
 
         using var daemon = Process.Start(start)!;
-        var said = await daemon.StandardError.ReadToEndAsync();
+        var standardError = await daemon.StandardError.ReadToEndAsync();
         await daemon.WaitForExitAsync();
 
         var buffer = new byte[1000];
-        Assert.Equal((ExitCode.Configuration, $"STATUS=failed to start: {said.TrimEnd()}"), (daemon.ExitCode, Encoding.UTF8.GetString(buffer, 0, listener.Receive(buffer))));
+        Assert.Equal((ExitCode.Configuration, $"STATUS=failed to start: {standardError.TrimEnd()}"), (daemon.ExitCode, Encoding.UTF8.GetString(buffer, 0, listener.Receive(buffer))));
     }
 
     [Fact]
-    public void A_service_manager_whose_queue_is_full_hears_later_that_the_daemon_is_ready()
+    public void Ready_notification_is_retried_if_the_systemd_socket_queue_is_full()
     {
         var name = "\0" + Guid.NewGuid().ToString("N");
         using var listener = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { ReceiveTimeout = 10_000 };
@@ -104,16 +104,16 @@ public sealed class CommandLineTests
         manager.NotifyAlive();
 
         Assert.Equal("READY=1 STATUS=good", unsent[1]);
-        string heard;
-        do heard = Encoding.UTF8.GetString(buffer, 0, listener.Receive(buffer));
-        while (heard == "WATCHDOG=1");
-        Assert.Equal("READY=1\nWATCHDOG=1", heard);
+        string received;
+        do received = Encoding.UTF8.GetString(buffer, 0, listener.Receive(buffer));
+        while (received == "WATCHDOG=1");
+        Assert.Equal("READY=1\nWATCHDOG=1", received);
     }
 
     [Fact]
-    public void A_watchdog_for_another_process_is_not_fed() =>
+    public void Systemd_watchdog_for_another_process_is_ignored() =>
         Assert.Null(new ServiceManager("@nobody", "10000000", "1", (_, _) => Assert.Fail("sent")).WatchdogInterval);
 
     [Fact]
-    public void Without_a_service_manager_nothing_is_sent() => new ServiceManager(null, "1000", null, (_, _) => Assert.Fail("sent")).NotifyReady("x");
+    public void No_notification_is_sent_without_a_systemd_socket() => new ServiceManager(null, "1000", null, (_, _) => Assert.Fail("sent")).NotifyReady("x");
 }

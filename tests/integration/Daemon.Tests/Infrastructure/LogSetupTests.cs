@@ -10,5 +10,5 @@ public sealed class LogSetupTests
     [InlineData("9:4711", "/var/log/mine.log", false)]
     [InlineData("garbage", "socket:[4711]", false)]
     [InlineData(null, "socket:[4711]", false)]
-    public void Lines_are_for_the_journal_only_where_the_output_leads_there(string? variable, string output, bool isJournal) => Assert.Equal(isJournal, LogSetup.IsJournal(variable, output));
+    public void Journal_is_detected_only_if_the_output_is_the_journal_stream(string? variable, string output, bool isJournal) => Assert.Equal(isJournal, LogSetup.IsJournal(variable, output));
 }

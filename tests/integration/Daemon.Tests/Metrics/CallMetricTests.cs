@@ -18,12 +18,12 @@ namespace Membership.Daemon.Tests.Metrics;
 /// <summary>Tests the metrics that do not come from the ring: gRPC calls, certificates and the disk.</summary>
 public sealed class CallMetricTests
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     [Fact]
-    public async Task Calls_are_counted_and_timed_by_method_and_status_and_those_under_way_by_method()
+    public async Task Completed_calls_are_timed_by_method_and_status_and_active_calls_are_counted_by_method()
     {
-        await using var node = await OneNode.StartAsync();
+        await using var node = await TelemetryTestNode.StartAsync();
         await using var server = await ServeAsync(node);
         using var channel = UnixChannel.Open(node.Path("api.sock"));
         var client = new MembershipService.MembershipServiceClient(channel);
@@ -31,9 +31,9 @@ public sealed class CallMetricTests
         await client.GetStatusAsync(new GetStatusRequest());
         await client.GetStatusAsync(new GetStatusRequest());
         using var refused = client.Multicast();
-        await Assert.ThrowsAsync<RpcException>(() => refused.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Limit));
+        await Assert.ThrowsAsync<RpcException>(() => refused.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout));
         using var watch = client.WatchViews(new WatchViewsRequest());
-        Assert.True(await watch.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Limit));
+        Assert.True(await watch.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout));
         var (_, page) = await node.GetAsync("metrics");
 
         const string Service = "membership.v1.MembershipService";
@@ -45,9 +45,9 @@ public sealed class CallMetricTests
     }
 
     [Fact]
-    public async Task Each_call_that_has_ended_is_a_span_below_that_of_the_client()
+    public async Task Each_completed_call_produces_a_child_span_of_the_clients_span()
     {
-        await using var node = await OneNode.StartAsync();
+        await using var node = await TelemetryTestNode.StartAsync();
         await using var server = await ServeAsync(node);
         using var channel = UnixChannel.Open(node.Path("api.sock"));
         var client = new MembershipService.MembershipServiceClient(channel);
@@ -66,31 +66,31 @@ public sealed class CallMetricTests
         Metadata headers = new() { { "traceparent", $"00-{caller.TraceId}-{caller.SpanId}-01" } };
 
         await client.GetStatusAsync(new GetStatusRequest(), headers);
-        Assert.True(spans.TryTake(out var answered, Limit));
+        Assert.True(spans.TryTake(out var succeeded, WaitTimeout));
         using var refused = client.Multicast(headers);
-        await Assert.ThrowsAsync<RpcException>(() => refused.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Limit));
-        Assert.True(spans.TryTake(out var denied, Limit));
+        await Assert.ThrowsAsync<RpcException>(() => refused.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout));
+        Assert.True(spans.TryTake(out var denied, WaitTimeout));
 
-        Assert.Equal(("membership.v1.MembershipService/GetStatus", ActivityKind.Server, caller.SpanId), (answered.DisplayName, answered.Kind, answered.ParentSpanId));
-        Assert.Equal("rpc.system=grpc rpc.service=membership.v1.MembershipService rpc.method=GetStatus rpc.grpc.status_code=0", string.Join(' ', answered.TagObjects.Select(tag => $"{tag.Key}={tag.Value}")));
-        Assert.InRange(answered.Duration, TimeSpan.FromTicks(1), Limit);
+        Assert.Equal(("membership.v1.MembershipService/GetStatus", ActivityKind.Server, caller.SpanId), (succeeded.DisplayName, succeeded.Kind, succeeded.ParentSpanId));
+        Assert.Equal("rpc.system=grpc rpc.service=membership.v1.MembershipService rpc.method=GetStatus rpc.grpc.status_code=0", string.Join(' ', succeeded.TagObjects.Select(tag => $"{tag.Key}={tag.Value}")));
+        Assert.InRange(succeeded.Duration, TimeSpan.FromTicks(1), WaitTimeout);
         Assert.Equal((int)StatusCode.PermissionDenied, denied.GetTagItem("rpc.grpc.status_code"));
         Assert.Equal(ActivityStatusCode.Unset, denied.Status);   // a client error does not mark the server span as failed
     }
 
     [Fact]
-    public async Task A_cancelled_stream_is_counted_as_ended_and_no_longer_under_way()
+    public async Task Cancelled_stream_is_counted_as_completed_and_no_longer_active()
     {
         var calls = new CallMetrics(TimeProvider.System);
         var directory = Directory.CreateTempSubdirectory("membership-calls-");
         var socket = Path.Combine(directory.FullName, "api.sock");
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var measured = calls.Instrument(new GrpcServerOptions());
-        var options = measured with
+        var instrumented = calls.Instrument(new GrpcServerOptions());
+        var options = instrumented with
         {
             Ended = (context, status) =>
             {
-                measured.Ended?.Invoke(context, status);
+                instrumented.Ended?.Invoke(context, status);
                 ended.TrySetResult();
             },
         };
@@ -98,9 +98,9 @@ public sealed class CallMetricTests
         {
             using var channel = UnixChannel.Open(socket);
             using var watch = new MembershipService.MembershipServiceClient(channel).WatchViews(new WatchViewsRequest());
-            Assert.True(await watch.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Limit));
+            Assert.True(await watch.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout));
             watch.Dispose();
-            await ended.Task.WaitAsync(Limit);
+            await ended.Task.WaitAsync(WaitTimeout);
         }
         directory.Delete(true);
 
@@ -111,13 +111,13 @@ public sealed class CallMetricTests
     [Fact]
     public async Task A_failed_write_to_the_state_directory_is_counted_and_the_disk_is_unhealthy()
     {
-        await using var node = await OneNode.StartAsync();
+        await using var node = await TelemetryTestNode.StartAsync();
         using var state = StateDirectory.Open(node.Path("disk"), acceptNewIdentity: false, onWriteFailed: node.Counters.RecordDiskError);   // a separate directory, so that the node's own stays intact
-        var sink = new Sink();
+        var sink = new RecordingReservationSink();
         Directory.Delete(node.Path("disk"), recursive: true);
 
         state.Request(1_000_000, sink);
-        await sink.Failed.WaitAsync(Limit);
+        await sink.Failed.WaitAsync(WaitTimeout);
 
         Assert.Contains("\nmembership_disk_errors_total 1\n", (await node.GetAsync("metrics")).Text, StringComparison.Ordinal);
         Assert.Contains("[-] disk: n1 failed to write to its state directory within the last minute", (await node.GetAsync("healthz?verbose")).Text, StringComparison.Ordinal);
@@ -128,9 +128,9 @@ public sealed class CallMetricTests
     [InlineData(13.5, false, "expires in 13 days")]
     [InlineData(-1.0, false, "for remote clients has expired")]
     [InlineData(null, true, "no certificate expires soon")]
-    public async Task The_rest_of_the_certificates_time_is_measured_and_judged(double? days, bool isHealthy, string text)
+    public async Task Time_to_certificate_expiry_is_exported_and_affects_the_health_check(double? days, bool isHealthy, string text)
     {
-        await using var node = await OneNode.StartAsync();
+        await using var node = await TelemetryTestNode.StartAsync();
         node.CertificateTimeToExpiry = () => days is { } left ? TimeSpan.FromDays(left) + TimeSpan.FromSeconds(0.5) : null;
 
         var (_, page) = await node.GetAsync("metrics");
@@ -143,9 +143,9 @@ public sealed class CallMetricTests
     }
 
     [Fact]
-    public async Task Messages_about_quorum_that_broke_the_format_are_told()
+    public async Task Malformed_quorum_messages_are_exported_as_a_metric()
     {
-        await using var node = await OneNode.StartAsync();
+        await using var node = await TelemetryTestNode.StartAsync();
         Assert.Contains("\nmembership_quorum_malformed_total 0\n", (await node.GetAsync("metrics")).Text, StringComparison.Ordinal);
 
         var snapshot = node.Source.Last!;   // the metrics request above took a snapshot
@@ -154,7 +154,7 @@ public sealed class CallMetricTests
     }
 
     // Starts a server that records call metrics and denies Multicast to every caller.
-    private static Task<GrpcServer> ServeAsync(OneNode node)
+    private static Task<GrpcServer> ServeAsync(TelemetryTestNode node)
     {
         var options = new GrpcServerOptions { Authorize = context => context.Method.EndsWith("/Multicast", StringComparison.Ordinal) ? new Status(StatusCode.PermissionDenied, "no") : null };
         return GrpcServer.StartAsync(

@@ -16,19 +16,19 @@ namespace Membership.Daemon.Tests.Reconfiguration;
 /// <summary>Tests how nodes appear in status and logs while the active configuration is replaced.</summary>
 public sealed class ChangedNodesTests
 {
-    private static readonly IncarnationId Boot = new(1, 2);
+    private static readonly IncarnationId Incarnation = new(1, 2);
 
     [Fact]
-    public void Status_shows_the_nodes_in_force_and_views_keep_the_names_of_those_that_are_gone()
+    public void Status_lists_the_active_configuration_and_views_keep_names_of_removed_nodes()
     {
         var current = new CurrentConfiguration(Nodes(1, 2, 3));
         var views = new ProtoViews(current);
-        var report = new StatusResponseBuilder(new DaemonIdentity(current, current.Value.Nodes[0], Boot, AllowFaultInjection: false), views, new ProtoQuorum(current, views));
+        var builder = new StatusResponseBuilder(new DaemonIdentity(current, current.Value.Nodes[0], Incarnation, AllowFaultInjection: false), views, new ProtoQuorum(current, views));
         var view = new View(ViewId.Regular(new RingId(new NodeId(1), 1, 1)), [Member(1), Member(3)], null, [], []);
         var state = new QuorumState(view, true, 2, 2, 3, "2 of 3 votes of nodes 1 and 3", [new(new NodeId(1), 1, true), new(new NodeId(3), 1, true)], 1, false, false, []);
 
         current.Value = Nodes(1, 2).WithNonVotingNodes([Nodes(4).Nodes[0]]);
-        var status = report.Build(null, isFresh: false, new QuorumHistoryEntry(state, new InstalledView(view, 1, 0, 0), 1, 0), [], default, 0);
+        var status = builder.Build(null, isFresh: false, new QuorumHistoryEntry(state, new InstalledView(view, 1, 0, 0), 1, 0), [], default, 0);
 
         Assert.Equal([("n1", 1UL, V1.NodeState.Member), ("n2", 1UL, V1.NodeState.Unreachable), ("n4", 0UL, V1.NodeState.Unreachable)], status.Nodes.Select(node => (node.Name, node.Votes, node.State)));
         Assert.Equal(["n1", "n3"], status.View.Members.Select(member => member.Name));
@@ -38,7 +38,7 @@ public sealed class ChangedNodesTests
     [Fact]
     public async Task A_snapshot_is_shown_with_the_configuration_it_was_taken_with()
     {
-        await using var node = await OneNode.StartAsync(nodes: 2);
+        await using var node = await TelemetryTestNode.StartAsync(nodes: 2);
         var current = node.Identity.Configuration;
         var snapshot = await node.Host.QueryAsync(ring => RingSnapshot.Capture(ring, new NodeStateTracker(new NodeId(1)), new Daemon.Metrics.RingMetrics(new NodeId(1)), current.Value), CancellationToken.None);
         var views = new ProtoViews(current);
@@ -51,24 +51,24 @@ public sealed class ChangedNodesTests
     }
 
     [Fact]
-    public async Task A_line_of_the_log_names_the_nodes_by_whose_positions_it_was_reported()
+    public async Task Log_line_resolves_node_positions_with_the_configuration_at_the_time_of_the_event()
     {
         var log = new RecordingLog();
         var current = new CurrentConfiguration(Nodes(2, 3));
-        var lines = new RingEventLogger(log, "n2", current, TimeProvider.System);
-        var fact = new RingEvent.FromNode(new NodeLogEvent.Ring(new TotemLogEvent.Consensus(RingId.None, NodeSet.Of(1))), default);
+        var logger = new RingEventLogger(log, "n2", current, TimeProvider.System);
+        var ringEvent = new RingEvent.FromNode(new NodeLogEvent.Ring(new TotemLogEvent.Consensus(RingId.None, NodeSet.Of(1))), default);
 
-        lines.Add(fact);
+        logger.Add(ringEvent);
         current.Value = Nodes(1, 2, 3);
-        lines.Add(fact);
-        lines.Complete();
-        await lines.RunAsync();
+        logger.Add(ringEvent);
+        logger.Complete();
+        await logger.RunAsync();
 
-        Assert.Equal(["(3)", "(2)"], log.Of(1001).Select(line => line[line.IndexOf('(', StringComparison.Ordinal)..(line.IndexOf(')', StringComparison.Ordinal) + 1)]));
+        Assert.Equal(["(3)", "(2)"], log.GetLines(1001).Select(line => line[line.IndexOf('(', StringComparison.Ordinal)..(line.IndexOf(')', StringComparison.Ordinal) + 1)]));
     }
 
     [Fact]
-    public void The_standing_of_a_node_is_kept_by_its_id()
+    public void Node_membership_state_is_tracked_by_node_id()
     {
         var states = new NodeStateTracker(new NodeId(2));
         states.OnPeerChanged(new NodeId(9), PeerState.Reachable, PeerReason.Heard, new Instant(5));
@@ -81,34 +81,34 @@ public sealed class ChangedNodesTests
     }
 
     [Fact]
-    public async Task A_configuration_with_which_this_node_cannot_go_on_changes_nothing()
+    public async Task Incompatible_configuration_is_rejected_and_changes_nothing()
     {
-        await using var node = await OneNode.StartAsync(nodes: 2);
+        await using var node = await TelemetryTestNode.StartAsync(nodes: 2);
         var current = node.Identity.Configuration;
         var before = current.Value;
         var links = before with { Nodes = [before.Nodes[0], before.Nodes[1] with { Links = [.. before.Nodes[1].Links, .. before.Nodes[1].Links] }] };
 
-        var without = await Assert.ThrowsAsync<ArgumentException>(() => node.Host.InvokeAsync(loop => loop.Reconfigure(Nodes(2, 3), [], current), CancellationToken.None));
-        var other = await Assert.ThrowsAsync<ArgumentException>(() => node.Host.InvokeAsync(loop => loop.Reconfigure(links, [], current), CancellationToken.None));
+        var missingNode = await Assert.ThrowsAsync<ArgumentException>(() => node.Host.InvokeAsync(loop => loop.Reconfigure(Nodes(2, 3), [], current), CancellationToken.None));
+        var linkMismatch = await Assert.ThrowsAsync<ArgumentException>(() => node.Host.InvokeAsync(loop => loop.Reconfigure(links, [], current), CancellationToken.None));
         var fault = await Assert.ThrowsAsync<ArgumentException>(() => node.Host.SetFaults([new Daemon.Ring.FaultRule(new NodeId(3), null, Daemon.Ring.FaultDirection.In, 1)], CancellationToken.None));
 
-        Assert.Contains("node 1 is a member of the ring but is missing from the configuration", without.Message, StringComparison.Ordinal);
-        Assert.Contains("node 2 has 2 links in the configuration, but this node was started with 1", other.Message, StringComparison.Ordinal);
+        Assert.Contains("node 1 is a member of the ring but is missing from the configuration", missingNode.Message, StringComparison.Ordinal);
+        Assert.Contains("node 2 has 2 links in the configuration, but this node was started with 1", linkMismatch.Message, StringComparison.Ordinal);
         Assert.Contains("node 3 is not configured", fault.Message, StringComparison.Ordinal);
         Assert.Same(before, current.Value);
     }
 
     [Fact]
-    public async Task A_running_node_goes_on_with_another_node_and_without_it_again()
+    public async Task Running_node_can_add_a_peer_and_remove_it_again()
     {
-        await using var node = await OneNode.StartAsync();
+        await using var node = await TelemetryTestNode.StartAsync();
         var current = node.Identity.Configuration;
         var before = current.Value;
-        var more = before.WithNonVotingNodes([new NodeConfiguration("n9", new NodeId(9), [FreePorts.Next(IPAddress.Parse("127.0.0.9"))], 1)]);
+        var extended = before.WithNonVotingNodes([new NodeConfiguration("n9", new NodeId(9), [FreePorts.Next(IPAddress.Parse("127.0.0.9"))], 1)]);
         ClusterKey[] keys = [new(1, true, SHA256.HashData("k"u8))];
 
-        await node.Host.InvokeAsync(loop => loop.Reconfigure(more, keys, current), CancellationToken.None);
-        Assert.Same(more, current.Value);
+        await node.Host.InvokeAsync(loop => loop.Reconfigure(extended, keys, current), CancellationToken.None);
+        Assert.Same(extended, current.Value);
         await node.Host.SetFaults([new Daemon.Ring.FaultRule(new NodeId(9), null, Daemon.Ring.FaultDirection.In, 1)], CancellationToken.None);
         await node.Host.InvokeAsync(loop => loop.Reconfigure(before, keys, current), CancellationToken.None);
         await Assert.ThrowsAsync<ArgumentException>(() => node.Host.SetFaults([new Daemon.Ring.FaultRule(new NodeId(9), null, Daemon.Ring.FaultDirection.In, 1)], CancellationToken.None));

@@ -9,22 +9,22 @@ public class ProbeTests
     private static readonly string[] Command = ["/usr/bin/true"];
 
     [Fact]
-    public void A_change_counts_when_it_is_there_twice_and_what_nobody_knows_changes_nothing()
+    public void Probe_state_changes_after_two_matching_results_and_unknown_results_are_ignored()
     {
-        var record = new ProbeFailureTracker();
+        var tracker = new ProbeFailureTracker();
 
-        Assert.True(record.Update([("a", true), ("b", false)]));
-        Assert.Equal(["a"], record.Failed);
-        Assert.False(record.Update([("a", null), ("b", null)]));
-        Assert.False(record.Update([("a", false), ("b", true)]));
-        Assert.False(record.Update([("a", null), ("b", null)]));
-        Assert.True(record.Update([("a", false), ("b", true)]));
-        Assert.Equal(["b"], record.Failed);
-        Assert.True(record.Update([]));
+        Assert.True(tracker.Update([("a", true), ("b", false)]));
+        Assert.Equal(["a"], tracker.Failed);
+        Assert.False(tracker.Update([("a", null), ("b", null)]));
+        Assert.False(tracker.Update([("a", false), ("b", true)]));
+        Assert.False(tracker.Update([("a", null), ("b", null)]));
+        Assert.True(tracker.Update([("a", false), ("b", true)]));
+        Assert.Equal(["b"], tracker.Failed);
+        Assert.True(tracker.Update([]));
     }
 
     [Fact]
-    public async Task A_keeper_that_is_lost_or_not_there_leaves_the_answer_open()
+    public async Task Probe_result_is_unknown_if_the_keeper_is_missing_or_disconnects()
     {
         using var probes = new KeeperProbeClient(TimeProvider.System);
         var sent = new TaskCompletionSource<KeeperCommand.Probe>();

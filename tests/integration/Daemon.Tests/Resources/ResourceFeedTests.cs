@@ -9,20 +9,20 @@ namespace Membership.Daemon.Tests.Resources;
 public sealed class ResourceFeedTests
 {
     [Fact]
-    public void Addresses_are_announced_once_in_each_view_that_decides()
+    public void Virtual_IPs_are_announced_once_per_era_of_a_primary_partition()
     {
         var file = Path.GetTempFileName();
         try
         {
             using var feed = new ResourceFeed(LeasePage.Create(file));
-            var orders = feed.ResetCommandQueue();
-            FailoverState In(ulong era, bool isPrimary = true) => FailoverState.Unknown with { IsPrimary = isPrimary, Place = new LogPosition(era, 1) };
+            var commands = feed.ResetCommandQueue();
+            FailoverState StateInEra(ulong era, bool isPrimary = true) => FailoverState.Unknown with { IsPrimary = isPrimary, Place = new LogPosition(era, 1) };
 
-            foreach (var state in new[] { In(4), In(4), In(4, isPrimary: false), In(5), In(6, isPrimary: false) }) feed.AnnounceAddressesIfNewEra(state);
+            foreach (var state in new[] { StateInEra(4), StateInEra(4), StateInEra(4, isPrimary: false), StateInEra(5), StateInEra(6, isPrimary: false) }) feed.AnnounceAddressesIfNewEra(state);
 
-            Assert.True(orders.TryRead(out var first) && orders.TryRead(out _));
+            Assert.True(commands.TryRead(out var first) && commands.TryRead(out _));
             Assert.IsType<KeeperCommand.Announce>(first);
-            Assert.False(orders.TryRead(out _));
+            Assert.False(commands.TryRead(out _));
         }
         finally
         {
@@ -33,19 +33,19 @@ public sealed class ResourceFeedTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_start_says_whether_it_must_never_run_twice_for_the_watchdog_of_the_machine(bool isExclusive)
+    public void Start_command_carries_the_exclusive_flag_for_the_watchdog(bool isExclusive)
     {
         using var feed = new ResourceFeed(null);
-        var orders = feed.ResetCommandQueue();
+        var commands = feed.ResetCommandQueue();
 
         feed.Start(new ResourceSpec("db", "process", "{}") { Exclusive = isExclusive }, 7);
 
-        Assert.True(orders.TryRead(out var order));
-        Assert.Equal(isExclusive, Assert.IsType<KeeperCommand.Start>(order).Exclusive);
+        Assert.True(commands.TryRead(out var command));
+        Assert.Equal(isExclusive, Assert.IsType<KeeperCommand.Start>(command).Exclusive);
     }
 
     [Fact]
-    public void The_lease_of_an_earlier_daemon_is_extended_only_once_the_node_knows_what_the_keeper_holds()
+    public void Previous_daemons_lease_is_extended_only_after_the_keepers_resources_are_known()
     {
         var file = Path.GetTempFileName();
         try

@@ -7,12 +7,12 @@ namespace Membership.Daemon.Tests.Resources;
 public sealed class StopTimesTests
 {
     [Fact]
-    public void What_runs_with_each_other_stops_one_after_the_other()
+    public void Worst_case_stop_time_adds_up_along_a_colocation_chain()
     {
-        ResourceSpec[] specs = [Of("fs", 10), Of("db", 40, "fs"), Of("app", 30, "db"), Of("log", 5, "db"), Of("web", 60)];
+        ResourceSpec[] specs = [CreateSpec("fs", 10), CreateSpec("db", 40, "fs"), CreateSpec("app", 30, "db"), CreateSpec("log", 5, "db"), CreateSpec("web", 60)];
 
         Assert.Equal((TimeSpan.FromSeconds(80), TimeSpan.Zero), (StopTimes.GetWorstCase(specs), StopTimes.GetWorstCase([])));
 
-        static ResourceSpec Of(string name, int seconds, string? with = null) => new(name, "process", "{}") { With = with, StopTimeout = TimeSpan.FromSeconds(seconds) };
+        static ResourceSpec CreateSpec(string name, int seconds, string? with = null) => new(name, "process", "{}") { With = with, StopTimeout = TimeSpan.FromSeconds(seconds) };
     }
 }

@@ -10,53 +10,53 @@ namespace Membership.Daemon.Tests.Ring;
 /// <summary>Tests UDP I/O with real sockets on loopback. The test thread drives the sockets, without a node or a ring loop.</summary>
 public sealed class DatagramIoTests(ITestOutputHelper output)
 {
-    private static readonly LinkId A = new(0);
+    private static readonly LinkId LinkA = new(0);
 
     [Theory]
     [InlineData("127.0.0.1")]
     [InlineData("::1")]
-    public void A_segmented_burst_arrives_split_as_it_was_sent_including_the_short_last_one(string address)
+    public void Segmented_burst_arrives_as_separate_datagrams_including_the_short_last_one(string address)
     {
-        using var pair = new Pair(address);
-        var burst = Bytes((10 * 1000) + 123);
+        using var pair = new SocketPair(address);
+        var burst = RandomBytes((10 * 1000) + 123);
 
-        pair.First.Transmit(A, pair.ToSecond, burst, 1000);
+        pair.First.Transmit(LinkA, pair.ToSecond, burst, 1000);
         var received = pair.ReceiveAtSecond(11);
 
-        Assert.Equal(Enumerable.Repeat(1000, 10).Append(123), received.Select(datagram => datagram.Bytes.Length));
-        Assert.Equal(burst, received.SelectMany(datagram => datagram.Bytes));
+        Assert.Equal(Enumerable.Repeat(1000, 10).Append(123), received.Select(datagram => datagram.Payload.Length));
+        Assert.Equal(burst, received.SelectMany(datagram => datagram.Payload));
         Assert.All(received, datagram => Assert.Equal(0, datagram.Position));
         Assert.Equal(1, pair.First.Counters[0].SendCalls);
         Assert.Equal(11, pair.First.Counters[0].DatagramsSent);
     }
 
     [Fact]
-    public void A_burst_beyond_one_kernel_message_goes_in_several()
+    public void Burst_larger_than_one_kernel_message_is_split_and_arrives_complete()
     {
-        using var pair = new Pair("127.0.0.1");
-        var burst = Bytes((200 * 1400) + 1);
+        using var pair = new SocketPair("127.0.0.1");
+        var burst = RandomBytes((200 * 1400) + 1);
 
-        pair.First.Transmit(A, pair.ToSecond, burst, 1400);
+        pair.First.Transmit(LinkA, pair.ToSecond, burst, 1400);
         var received = pair.ReceiveAtSecond(201);
 
-        Assert.Equal(burst, received.SelectMany(datagram => datagram.Bytes));
-        Assert.Single(received[^1].Bytes);
+        Assert.Equal(burst, received.SelectMany(datagram => datagram.Payload));
+        Assert.Single(received[^1].Payload);
         Assert.InRange(pair.First.Counters[0].SendCalls, 1, 5);
     }
 
     [Fact]
-    public void A_hundred_thousand_datagrams_cost_few_system_calls_and_no_memory()
+    public void Hundred_thousand_datagrams_need_few_system_calls_and_no_allocations()
     {
-        using var pair = new Pair("127.0.0.1");
+        using var pair = new SocketPair("127.0.0.1");
         const int Segments = 46;
         const int SegmentBytes = 1400;
         const int Bursts = 100_000 / Segments / Allocations.Rounds;
-        var burst = Bytes(Segments * SegmentBytes);
+        var burst = RandomBytes(Segments * SegmentBytes);
         for (var warm = 0; warm < 200; warm++) RoundTrip();
         var counters = (Sent: pair.First.Counters[0], Received: pair.Second.Counters[0]);
         var (datagrams, sends, receives) = (counters.Received.DatagramsReceived, counters.Sent.SendCalls, counters.Received.ReceiveCalls);
 
-        var allocated = Allocations.Of(() =>
+        var allocated = Allocations.Measure(() =>
         {
             for (var i = 0; i < Bursts; i++) RoundTrip();
         });
@@ -72,42 +72,42 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
 
         void RoundTrip()
         {
-            pair.First.Transmit(A, pair.ToSecond, burst, SegmentBytes);
+            pair.First.Transmit(LinkA, pair.ToSecond, burst, SegmentBytes);
             pair.CountAtSecond(Segments);
         }
     }
 
     [Fact]
-    public void A_peer_without_a_socket_is_reported_and_does_not_stop_the_datagrams_to_others()
+    public void Peer_with_a_closed_port_is_reported_and_does_not_block_datagrams_to_other_peers()
     {
-        var peers = Addresses("127.0.0.1", 3);
+        var peers = CreatePeers("127.0.0.1", 3);
         var nodes = new NodeTable(peers.Select(peer => peer.Node));
         using var first = Open(nodes, peers, 0);
         using var second = Open(nodes, peers, 1);
-        var reader = new Recorder();
+        var reader = new RecordingHandler();
 
-        var gone = NodeSet.Empty;
+        var unreachable = NodeSet.Empty;
         for (var round = 0; round < 50; round++)
         {
-            first.Transmit(A, NodeSet.Of(1).With(2), Bytes(100), 100);
-            first.Transmit(A, NodeSet.Of(1).With(2), Bytes(100), 100); // this send gets the ICMP error that the first one caused
-            gone |= Poll(first, new Recorder());
+            first.Transmit(LinkA, NodeSet.Of(1).With(2), RandomBytes(100), 100);
+            first.Transmit(LinkA, NodeSet.Of(1).With(2), RandomBytes(100), 100); // this send gets the ICMP error that the first one caused
+            unreachable |= Poll(first, new RecordingHandler());
         }
 
-        Until(() => reader.Received.Count >= 100, () => Poll(second, reader));
-        Assert.Equal(NodeSet.Of(2), gone);
+        PollUntil(() => reader.Received.Count >= 100, () => Poll(second, reader));
+        Assert.Equal(NodeSet.Of(2), unreachable);
         Assert.True(first.Counters[0].PortUnreachable > 0);
         Assert.Equal(0, first.Counters[0].SendOtherError);
     }
 
     [Fact]
-    public void A_stranger_has_no_position_and_a_neighbour_of_the_same_address_keeps_its_own()
+    public void Datagram_from_an_unknown_port_on_a_peers_address_is_counted_as_an_unknown_source()
     {
-        using var pair = new Pair("127.0.0.1");
-        using var stranger = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
-        stranger.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        using var pair = new SocketPair("127.0.0.1");
+        using var unknownSender = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
+        unknownSender.Bind(new IPEndPoint(IPAddress.Loopback, 0));
 
-        stranger.SendTo(Bytes(10), pair.Peers[1].Links[0]);
+        unknownSender.SendTo(RandomBytes(10), pair.Peers[1].Links[0]);
         var received = pair.ReceiveAtSecond(1);
 
         Assert.Equal(AddressBook.NoPeer, Assert.Single(received).Position);
@@ -115,55 +115,55 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void An_oversized_datagram_is_counted_and_the_next_one_passes()
+    public void Oversized_datagram_is_counted_and_the_next_one_is_delivered()
     {
-        using var pair = new Pair("127.0.0.1");
+        using var pair = new SocketPair("127.0.0.1");
 
-        pair.First.Transmit(A, pair.ToSecond, Bytes(70_000), 70_000);
-        pair.First.Transmit(A, pair.ToSecond, Bytes(7), 7);
+        pair.First.Transmit(LinkA, pair.ToSecond, RandomBytes(70_000), 70_000);
+        pair.First.Transmit(LinkA, pair.ToSecond, RandomBytes(7), 7);
 
-        Assert.Equal(7, Assert.Single(pair.ReceiveAtSecond(1)).Bytes.Length);
+        Assert.Equal(7, Assert.Single(pair.ReceiveAtSecond(1)).Payload.Length);
         Assert.Equal(1, pair.First.Counters[0].SendTooLong);
     }
 
     [Fact]
-    public void Discard_throws_away_what_is_queued_and_nothing_that_comes_later()
+    public void Discard_drops_queued_datagrams_but_not_later_ones()
     {
-        using var pair = new Pair("127.0.0.1");
-        for (var i = 0; i < 20; i++) pair.First.Transmit(A, pair.ToSecond, Bytes(100), 100);
+        using var pair = new SocketPair("127.0.0.1");
+        for (var i = 0; i < 20; i++) pair.First.Transmit(LinkA, pair.ToSecond, RandomBytes(100), 100);
 
         pair.Second.Discard();
-        pair.First.Transmit(A, pair.ToSecond, Bytes(5), 5);
+        pair.First.Transmit(LinkA, pair.ToSecond, RandomBytes(5), 5);
 
-        Assert.Equal(5, Assert.Single(pair.ReceiveAtSecond(1)).Bytes.Length);
+        Assert.Equal(5, Assert.Single(pair.ReceiveAtSecond(1)).Payload.Length);
         Assert.True(pair.Second.Counters[0].Discarded > 0);
     }
 
     [Fact]
     public void Discard_in_the_middle_of_a_batch_ends_that_batch_too()
     {
-        using var pair = new Pair("127.0.0.1");
-        pair.First.Transmit(A, pair.ToSecond, Bytes(40 * 100), 100);
-        var reader = new Recorder { AfterEach = pair.Second.Discard };
+        using var pair = new SocketPair("127.0.0.1");
+        pair.First.Transmit(LinkA, pair.ToSecond, RandomBytes(40 * 100), 100);
+        var reader = new RecordingHandler { AfterEach = pair.Second.Discard };
 
-        Until(() => reader.Batches > 0, () => Poll(pair.Second, reader));
+        PollUntil(() => reader.Batches > 0, () => Poll(pair.Second, reader));
 
         Assert.Single(reader.Received);
     }
 
     [Fact]
-    public void Injected_loss_drops_what_matches_in_both_directions_and_nothing_else()
+    public void Injected_packet_loss_drops_only_matching_datagrams_in_either_direction()
     {
         var faults = new InjectedFaults(new NodeTable([new NodeId(1), new NodeId(2)]), seed: 7);
-        using var pair = new Pair("127.0.0.1", faults);
+        using var pair = new SocketPair("127.0.0.1", faults);
 
         faults.Set([new FaultRule(new NodeId(2), null, FaultDirection.Out, 0.5)]);
-        pair.First.Transmit(A, pair.ToSecond, Bytes(400 * 10), 10);
+        pair.First.Transmit(LinkA, pair.ToSecond, RandomBytes(400 * 10), 10);
         var passed = 400 - (int)pair.First.Counters[0].FaultDropped;
         var received = pair.ReceiveAtSecond(passed);
-        faults.Set([new FaultRule(null, A, FaultDirection.In, 1)]);
-        pair.Second.Transmit(A, NodeSet.Of(0), Bytes(10), 10);
-        Until(() => pair.First.Counters[0].DatagramsReceived > 0, () => Poll(pair.First, new Recorder { AfterEach = () => Assert.Fail("a datagram was delivered that should have been dropped") }));
+        faults.Set([new FaultRule(null, LinkA, FaultDirection.In, 1)]);
+        pair.Second.Transmit(LinkA, NodeSet.Of(0), RandomBytes(10), 10);
+        PollUntil(() => pair.First.Counters[0].DatagramsReceived > 0, () => Poll(pair.First, new RecordingHandler { AfterEach = () => Assert.Fail("a datagram was delivered that should have been dropped") }));
 
         Assert.InRange(passed, 150, 250);
         Assert.Equal(passed, received.Count);
@@ -173,15 +173,15 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
     [Fact]
     public void A_link_that_cannot_be_bound_is_down_and_comes_up_when_its_address_appears()
     {
-        var peers = Addresses("127.0.0.1", 2, links: 2);
+        var peers = CreatePeers("127.0.0.1", 2, links: 2);
         var nodes = new NodeTable(peers.Select(peer => peer.Node));
         using var occupant = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
         occupant.Bind(peers[0].Links[1]);
-        var reader = new Recorder();
+        var reader = new RecordingHandler();
 
         using var io = new DatagramIo(nodes, Options(peers, 0), null);
         io.Open(new Instant(0), reader);
-        var missing = Assert.IsType<RingHostEvent.LinkNotBound>(reader.Facts.Single(fact => fact is RingHostEvent.LinkNotBound));
+        var missing = Assert.IsType<RingHostEvent.LinkNotBound>(reader.HostEvents.Single(hostEvent => hostEvent is RingHostEvent.LinkNotBound));
         occupant.Dispose();
         io.OnTick(new Instant(999_999_999), reader);
         Assert.False(io.Counters[1].IsBound);
@@ -189,46 +189,46 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
 
         Assert.Equal((new LinkId(1), 98), (missing.Link, missing.Errno));
         Assert.True(io.Counters[1].IsBound);
-        Assert.Single(reader.Facts, fact => fact is RingHostEvent.LinkBound);
+        Assert.Single(reader.HostEvents, hostEvent => hostEvent is RingHostEvent.LinkBound);
         Assert.Equal(Instant.Never, io.NextDeadline);
     }
 
     [Fact]
-    public void No_link_at_all_is_an_error_that_names_each_address_and_errno()
+    public void Failing_to_bind_every_link_throws_an_error_with_each_address_and_errno()
     {
-        var peers = Addresses("127.0.0.1", 1);
+        var peers = CreatePeers("127.0.0.1", 1);
         using var occupant = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
         occupant.Bind(peers[0].Links[0]);
         using var io = new DatagramIo(new NodeTable([new NodeId(1)]), Options(peers, 0), null);
 
-        var error = Assert.Throws<LinkBindException>(() => io.Open(new Instant(0), new Recorder()));
+        var error = Assert.Throws<LinkBindException>(() => io.Open(new Instant(0), new RecordingHandler()));
 
         Assert.Contains($"{peers[0].Links[0]}", error.Message, StringComparison.Ordinal);
         Assert.Contains("errno 98", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void An_address_that_the_machine_does_not_have_yet_is_waited_for()
+    public void Binding_is_retried_for_an_address_that_the_host_does_not_have_yet()
     {
         var peers = new[] { new RingPeer(new NodeId(1), [new IPEndPoint(IPAddress.Parse("192.0.2.77"), 5405)]) };
         using var io = new DatagramIo(new NodeTable([new NodeId(1)]), Options(peers, 0), null);
-        var reader = new Recorder();
+        var reader = new RecordingHandler();
 
         io.Open(new Instant(0), reader);
 
-        var missing = Assert.IsType<RingHostEvent.LinkNotBound>(Assert.Single(reader.Facts));
+        var missing = Assert.IsType<RingHostEvent.LinkNotBound>(Assert.Single(reader.HostEvents));
         Assert.Equal((99, "Cannot assign requested address"), (missing.Errno, missing.ErrorText));   // the log message adds the errno
         Assert.Equal(new Instant(1_000_000_000), io.NextDeadline);
     }
 
-    private static byte[] Bytes(int count)
+    private static byte[] RandomBytes(int count)
     {
         var bytes = new byte[count];
         new Random(count).NextBytes(bytes);
         return bytes;
     }
 
-    internal static RingPeer[] Addresses(string address, int count, int links = 1) =>
+    internal static RingPeer[] CreatePeers(string address, int count, int links = 1) =>
         [.. Enumerable.Range(1, count).Select(node => new RingPeer(new NodeId((ushort)node),
             [.. Enumerable.Range(0, links).Select(_ => FreePorts.Next(IPAddress.Parse(address)))]))];
 
@@ -237,11 +237,11 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
     private static DatagramIo Open(NodeTable nodes, RingPeer[] peers, int self, InjectedFaults? faults = null)
     {
         var io = new DatagramIo(nodes, Options(peers, self), faults);
-        io.Open(new Instant(0), new Recorder());
+        io.Open(new Instant(0), new RecordingHandler());
         return io;
     }
 
-    private static NodeSet Poll(DatagramIo io, Recorder reader)
+    private static NodeSet Poll(DatagramIo io, RecordingHandler reader)
     {
         using var poll = new PollSet(8);
         io.AddTo(poll);
@@ -249,24 +249,24 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
         return io.Receive(poll, reader);
     }
 
-    /// <summary>Calls <paramref name="turn"/> until the condition holds, and fails the test after 20 s. Each call is expected to wait on the sockets.</summary>
-    internal static void Until(Func<bool> isSo, Action turn)
+    /// <summary>Calls <paramref name="pollOnce"/> until the condition holds, and fails the test after 20 s. Each call is expected to wait on the sockets.</summary>
+    internal static void PollUntil(Func<bool> condition, Action pollOnce)
     {
         var start = TimeProvider.System.GetTimestamp();
-        while (!isSo())
+        while (!condition())
         {
             Assert.True(TimeProvider.System.GetElapsedTime(start) < TimeSpan.FromSeconds(20), "the condition was not met within 20 s");
-            turn();
+            pollOnce();
         }
     }
 
-    private sealed record Datagram(int Position, byte[] Bytes);
+    private sealed record Datagram(int Position, byte[] Payload);
 
-    private sealed class Recorder : IDatagramHandler
+    private sealed class RecordingHandler : IDatagramHandler
     {
         public List<Datagram> Received { get; } = [];
 
-        public List<RingHostEvent> Facts { get; } = [];
+        public List<RingHostEvent> HostEvents { get; } = [];
 
         public int Batches { get; private set; }
 
@@ -280,10 +280,10 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
 
         public void OnBatchEnd() => Batches++;
 
-        public void OnHostEvent(RingHostEvent hostEvent) => Facts.Add(hostEvent);
+        public void OnHostEvent(RingHostEvent hostEvent) => HostEvents.Add(hostEvent);
     }
 
-    private sealed class Counter : IDatagramHandler
+    private sealed class CountingHandler : IDatagramHandler
     {
         public int Count { get; set; }
 
@@ -298,14 +298,14 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
         }
     }
 
-    private sealed class Pair : IDisposable
+    private sealed class SocketPair : IDisposable
     {
         private readonly PollSet _poll = new(8);
-        private readonly Counter _counter = new();
+        private readonly CountingHandler _counter = new();
 
-        public Pair(string address, InjectedFaults? faults = null)
+        public SocketPair(string address, InjectedFaults? faults = null)
         {
-            Peers = Addresses(address, 2);
+            Peers = CreatePeers(address, 2);
             var nodes = new NodeTable(Peers.Select(peer => peer.Node));
             First = Open(nodes, Peers, 0, faults);
             Second = Open(nodes, Peers, 1);
@@ -321,8 +321,8 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
 
         public List<Datagram> ReceiveAtSecond(int count)
         {
-            var reader = new Recorder();
-            Until(() => reader.Received.Count >= count, () => Poll(Second, reader));
+            var reader = new RecordingHandler();
+            PollUntil(() => reader.Received.Count >= count, () => Poll(Second, reader));
             return reader.Received;
         }
 

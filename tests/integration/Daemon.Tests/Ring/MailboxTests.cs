@@ -9,7 +9,7 @@ namespace Membership.Daemon.Tests.Ring;
 public sealed class MailboxTests
 {
     [Fact]
-    public void No_post_is_slept_through_however_the_threads_interleave()
+    public void No_wakeup_is_lost_however_the_threads_interleave()
     {
         const int Posts = 20_000;
         var mailbox = new Mailbox(64);
@@ -38,7 +38,7 @@ public sealed class MailboxTests
     }
 
     [Fact]
-    public void While_the_node_takes_no_messages_they_wake_nobody_but_commands_do()
+    public void While_the_node_accepts_no_messages_only_commands_wake_the_ring_thread()
     {
         var mailbox = new Mailbox(64);
         using var poll = new PollSet(1);
@@ -53,7 +53,7 @@ public sealed class MailboxTests
     }
 
     [Fact]
-    public void A_busy_loop_is_not_woken_and_finds_what_was_left_before_it_waits()
+    public void Busy_ring_thread_is_not_woken_and_sees_pending_messages_before_it_waits()
     {
         var mailbox = new Mailbox(64);
         using var poll = new PollSet(1);
@@ -70,12 +70,12 @@ public sealed class MailboxTests
     [InlineData("stop")]
     [InlineData("reserved")]
     [InlineData("failed")]
-    public void What_is_urgent_and_came_between_the_turn_and_the_wait_prevents_the_wait(string what)
+    public void Urgent_signal_that_arrives_just_before_the_wait_prevents_the_wait(string signal)
     {
         var mailbox = new Mailbox(64);
         mailbox.AcknowledgeUrgentSignals();
 
-        switch (what)
+        switch (signal)
         {
             case "leave": mailbox.Leave(); break;
             case "stop": mailbox.Stop(); break;
@@ -89,34 +89,34 @@ public sealed class MailboxTests
     }
 
     [Fact]
-    public void Closing_answers_what_waits_and_refuses_what_comes()
+    public void Close_fails_pending_submissions_and_rejects_new_ones()
     {
         var mailbox = new Mailbox(64);
-        var sink = new LastAnswer();
+        var sink = new LastResultSink();
         mailbox.Submits.Writer.TryWrite(new Submission(default, DeliveryLevel.Agreed, 0, sink, 3, FollowingPayloads: new byte[] { 0x12, 0, 0x12, 1, 7 }));
 
         mailbox.Close(new RingStoppedException("over"));
 
-        Assert.Equal((5UL, GroupStatus.NotRunning), sink.Answer);
+        Assert.Equal((5UL, GroupStatus.NotRunning), sink.LastResult);
         Assert.False(mailbox.Submits.Writer.TryWrite(default));
     }
 
     [Fact]
-    public async Task Messages_of_more_bytes_than_the_limit_wait_until_some_are_taken_and_then_come_in()
+    public async Task Submissions_over_the_byte_limit_wait_until_earlier_ones_are_read()
     {
         const int Size = 1024 * 1024;
         var mailbox = new Mailbox(4096);
-        var large = new Submission(new byte[Size], DeliveryLevel.Agreed, 0, new LastAnswer(), 0);
+        var large = new Submission(new byte[Size], DeliveryLevel.Agreed, 0, new LastResultSink(), 0);
         for (var bytes = 0L; bytes < Mailbox.SubmitBytesMax; bytes += Size) Assert.True(mailbox.Submits.Writer.TryWrite(large));
 
         Assert.False(mailbox.Submits.Writer.TryWrite(large));
         Assert.True(mailbox.Submits.Writer.TryWrite(default));   // an empty message uses none of the byte budget
         var waiting = mailbox.Submits.Writer.WriteAsync(large).AsTask();
         using var cancelled = new CancellationTokenSource();
-        var givenUp = mailbox.Submits.Writer.WriteAsync(large, cancelled.Token).AsTask();
+        var cancelledWrite = mailbox.Submits.Writer.WriteAsync(large, cancelled.Token).AsTask();
         Assert.False(waiting.IsCompleted);
         await cancelled.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => givenUp);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelledWrite);
         Assert.Equal(Mailbox.SubmitBytesMax, mailbox.SubmitBytes);
 
         Assert.True(mailbox.Submits.Reader.TryRead(out _));
@@ -128,10 +128,10 @@ public sealed class MailboxTests
     }
 
     [Fact]
-    public async Task Closing_ends_the_wait_for_bytes()
+    public async Task Close_fails_a_submission_that_is_waiting_at_the_byte_limit()
     {
         var mailbox = new Mailbox(4096);
-        var large = new Submission(new byte[Mailbox.SubmitBytesMax], DeliveryLevel.Agreed, 0, new LastAnswer(), 0);
+        var large = new Submission(new byte[Mailbox.SubmitBytesMax], DeliveryLevel.Agreed, 0, new LastResultSink(), 0);
         Assert.True(mailbox.Submits.Writer.TryWrite(large));
         var waiting = mailbox.Submits.Writer.WriteAsync(large).AsTask();
 
@@ -142,7 +142,7 @@ public sealed class MailboxTests
     }
 
     [Fact]
-    public void A_wait_ends_within_a_millisecond_of_its_time()
+    public void Poll_returns_within_a_millisecond_of_its_timeout()
     {
         var clock = new MonotonicClock();
         using var poll = new PollSet(1);
@@ -176,10 +176,10 @@ public sealed class MailboxTests
         return poll.GetReadyEvents(0) != 0;
     }
 
-    private sealed class LastAnswer : ISubmitSink
+    private sealed class LastResultSink : ISubmitSink
     {
-        public (ulong, GroupStatus) Answer { get; private set; }
+        public (ulong, GroupStatus) LastResult { get; private set; }
 
-        public void OnSubmitResult(ulong tag, SendResult result, bool isLast) => Answer = (tag, result.Status);
+        public void OnSubmitResult(ulong tag, SendResult result, bool isLast) => LastResult = (tag, result.Status);
     }
 }

@@ -16,21 +16,21 @@ namespace Membership.Daemon.Tests.Ring;
 
 /// <summary>Tests complete ring hosts in one process, with real loopback sockets and real time. Every wait is for a condition and has a timeout.</summary>
 /// <remarks>These tests run alone. With other tests in parallel, a ring thread could wait for a CPU for longer than the token timeout, which would cause a view change.</remarks>
-[Collection(AloneCollection.Name)]
+[Collection(NonParallelCollection.Name)]
 public sealed class RingHostTests(ITestOutputHelper output)
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     [Fact]
-    public async Task Three_hosts_order_ten_thousand_messages_alike_and_the_rest_goes_on_when_one_stops_hard()
+    public async Task Three_hosts_deliver_ten_thousand_messages_in_the_same_order_and_survive_one_crash()
     {
         await using var cluster = new TestCluster(3);
-        await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
+        await cluster.WaitUntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
         const int PerNode = 10_000 / 3 + 1;
 
         var sending = cluster.All.Select(node => node.SendAsync(PerNode)).ToArray();
-        await Task.WhenAll(sending).WaitAsync(Limit);
-        await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Delivered.Count == 3 * PerNode), "all messages delivered on every node");
+        await Task.WhenAll(sending).WaitAsync(WaitTimeout);
+        await cluster.WaitUntilAsync(() => cluster.All.All(node => node.Observer.Delivered.Count == 3 * PerNode), "all messages delivered on every node");
 
         var order = cluster.All[0].Observer.Delivered.ToArray();
         Assert.All(cluster.All, node => Assert.Equal(order, node.Observer.Delivered.ToArray()));
@@ -39,26 +39,26 @@ public sealed class RingHostTests(ITestOutputHelper output)
 
         var stopped = cluster.All[2].Host.Clock.ToMonotonicNanoseconds(cluster.All[2].Host.Clock.Now);
         await cluster.All[2].Host.DisposeAsync();
-        await cluster.UntilAsync(() => cluster.All[..2].All(node => node.Observer.Members is [1, 2]), "a ring of the two remaining nodes");
+        await cluster.WaitUntilAsync(() => cluster.All[..2].All(node => node.Observer.Members is [1, 2]), "a ring of the two remaining nodes");
         foreach (var node in cluster.All[..2])
         {
-            output.WriteLine($"node {node.Id}: view without node 3 after {(node.Observer.ViewAt - stopped) / 1e6:F1} ms");
-            Assert.InRange(node.Observer.ViewAt - stopped, 0, 2_200_000_000); // token timeout + consensus timeout: the bound that holds even without fast crash detection
+            output.WriteLine($"node {node.Id}: view without node 3 after {(node.Observer.LastViewAt - stopped) / 1e6:F1} ms");
+            Assert.InRange(node.Observer.LastViewAt - stopped, 0, 2_200_000_000); // token timeout + consensus timeout: the bound that holds even without fast crash detection
         }
     }
 
     [Fact]
-    public async Task Leaving_ends_the_thread_with_code_zero_and_the_others_see_it_at_once()
+    public async Task Leave_ends_the_ring_thread_with_exit_code_zero_and_removes_the_node_from_the_view()
     {
         await using var cluster = new TestCluster(2);
-        await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2]), "a ring of two");
+        await cluster.WaitUntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2]), "a ring of two");
 
         cluster.All[0].Host.Leave();
-        var exit = await cluster.All[0].Host.Completion.WaitAsync(Limit);
+        var exit = await cluster.All[0].Host.Completion.WaitAsync(WaitTimeout);
 
         Assert.Equal(0, exit.Code);
         Assert.Equal(1, cluster.All[0].Observer.LeftCount);
-        await cluster.UntilAsync(() => cluster.All[1].Observer.Members is [2], "a ring of the remaining node");
+        await cluster.WaitUntilAsync(() => cluster.All[1].Observer.Members is [2], "a ring of the remaining node");
         Assert.False(cluster.All[0].Host.TrySubmit(new Submission(new byte[1], DeliveryLevel.Agreed, 0, cluster.All[0].Sink, 0)));
         await Assert.ThrowsAsync<RingStoppedException>(() => cluster.All[0].Host.QueryAsync(view => view.Now, CancellationToken.None));
         await Assert.ThrowsAsync<RingStoppedException>(() =>
@@ -69,108 +69,108 @@ public sealed class RingHostTests(ITestOutputHelper output)
     public async Task A_query_runs_on_the_ring_thread_and_sees_tripwires_to_the_neighbours()
     {
         await using var cluster = new TestCluster(3);
-        await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
+        await cluster.WaitUntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
 
-        var wires = NodeSet.Empty;
+        var tripwires = NodeSet.Empty;
         var thread = "";
-        while (wires != NodeSet.Of(1).With(2))
-            (wires, thread) = await cluster.All[0].Host.QueryAsync(view => (view.Tripwires, Thread.CurrentThread.Name ?? ""), CancellationToken.None).WaitAsync(Limit);
+        while (tripwires != NodeSet.Of(1).With(2))
+            (tripwires, thread) = await cluster.All[0].Host.QueryAsync(view => (view.Tripwires, Thread.CurrentThread.Name ?? ""), CancellationToken.None).WaitAsync(WaitTimeout);
 
         Assert.Equal("ring", thread);
     }
 
     [Fact]
-    public async Task An_input_that_takes_a_third_of_link_down_is_told_with_its_name()
+    public async Task Input_that_takes_a_third_of_link_down_is_reported_as_slow_by_name()
     {
         await using var cluster = new TestCluster(1);
-        await cluster.UntilAsync(() => cluster.All[0].Observer.Members is [1], "a ring of one");
+        await cluster.WaitUntilAsync(() => cluster.All[0].Observer.Members is [1], "a ring of one");
 
         await cluster.All[0].Host.InvokeAsync(
             loop =>
             {
                 loop.Node.JoinGroup(loop.Now, 1, 1, "a", loop);
-                InputMeterTests.Work(new TotemOptions { Nodes = new NodeTable([new NodeId(1)]), Self = new NodeId(1) }.LinkDown / 3);
+                InputCpuMeterTests.BurnCpu(new TotemOptions { Nodes = new NodeTable([new NodeId(1)]), Self = new NodeId(1) }.LinkDown / 3);
             },
             CancellationToken.None);
         await cluster.All[0].Host.QueryAsync(_ => true, CancellationToken.None);   // once this query returns, the previous input has been reported
 
-        var slow = Assert.Single(cluster.All[0].Observer.HostFacts.OfType<RingHostEvent.SlowInput>());
+        var slow = Assert.Single(cluster.All[0].Observer.HostEvents.OfType<RingHostEvent.SlowInput>());
         Assert.StartsWith("join-group", slow.Input, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task Faults_are_refused_without_the_switch_and_split_the_ring_with_it()
+    public async Task Fault_injection_is_rejected_unless_enabled_and_can_partition_the_ring()
     {
-        await using var plain = new TestCluster(1);
-        await Assert.ThrowsAsync<InvalidOperationException>(() => plain.All[0].Host.SetFaults([], CancellationToken.None));
-        await Assert.ThrowsAsync<InvalidOperationException>(() => plain.All[0].Host.Freeze(TimeSpan.FromSeconds(1), CancellationToken.None));
+        await using var withoutFaultInjection = new TestCluster(1);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => withoutFaultInjection.All[0].Host.SetFaults([], CancellationToken.None));
+        await Assert.ThrowsAsync<InvalidOperationException>(() => withoutFaultInjection.All[0].Host.Freeze(TimeSpan.FromSeconds(1), CancellationToken.None));
 
         await using var cluster = new TestCluster(3, faults: true);
-        await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
+        await cluster.WaitUntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
         await cluster.All[2].Host.SetFaults([new FaultRule(null, null, FaultDirection.Both, 1)], CancellationToken.None);
-        await cluster.UntilAsync(() => cluster.All[0].Observer.Members is [1, 2] && cluster.All[2].Observer.Members is [3], "two rings");
+        await cluster.WaitUntilAsync(() => cluster.All[0].Observer.Members is [1, 2] && cluster.All[2].Observer.Members is [3], "two rings");
         await cluster.All[2].Host.SetFaults([], CancellationToken.None);
-        await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2, 3]), "one ring again");
+        await cluster.WaitUntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2, 3]), "one ring again");
     }
 
     [Fact]
-    public async Task A_frozen_host_is_left_out_and_comes_back_by_itself()
+    public async Task Frozen_host_is_removed_from_the_ring_and_rejoins_automatically()
     {
         await using var cluster = new TestCluster(3, faults: true);
-        await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
+        await cluster.WaitUntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
 
         var length = TimeSpan.FromSeconds(3);
         var before = cluster.All[1].Host.Clock.Now;
-        await cluster.All[1].Host.Freeze(length, CancellationToken.None).WaitAsync(Limit);
-        await cluster.UntilAsync(() => cluster.All[0].Observer.Members is [1, 3], "a ring without the frozen node");
-        var answered = await cluster.All[1].Host.QueryAsync(view => view.Now, CancellationToken.None).WaitAsync(Limit);   // sent while the host is frozen, so the response comes only after the freeze
-        Assert.InRange(answered - before, length, TimeSpan.MaxValue);
+        await cluster.All[1].Host.Freeze(length, CancellationToken.None).WaitAsync(WaitTimeout);
+        await cluster.WaitUntilAsync(() => cluster.All[0].Observer.Members is [1, 3], "a ring without the frozen node");
+        var respondedAt = await cluster.All[1].Host.QueryAsync(view => view.Now, CancellationToken.None).WaitAsync(WaitTimeout);   // sent while the host is frozen, so the response comes only after the freeze
+        Assert.InRange(respondedAt - before, length, TimeSpan.MaxValue);
 
-        await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2, 3]), "all three again");
+        await cluster.WaitUntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2, 3]), "all three again");
     }
 
     [Fact]
-    public async Task An_observer_that_throws_stops_the_node_with_code_seventy_and_says_why()
+    public async Task Exception_in_an_observer_stops_the_node_with_exit_code_70_and_the_reason()
     {
         await using var cluster = new TestCluster(1);
-        await cluster.UntilAsync(() => cluster.All[0].Observer.Members is [1], "a ring of one");
+        await cluster.WaitUntilAsync(() => cluster.All[0].Observer.Members is [1], "a ring of one");
         cluster.All[0].Observer.OnDeliver = () => throw new InvariantBrokenException("TEST-1", "");
 
-        await cluster.All[0].SendAsync(1).WaitAsync(Limit);
-        var exit = await cluster.All[0].Host.Completion.WaitAsync(Limit);
+        await cluster.All[0].SendAsync(1).WaitAsync(WaitTimeout);
+        var exit = await cluster.All[0].Host.Completion.WaitAsync(WaitTimeout);
 
         Assert.Equal(ExitCode.Internal, exit.Code);
         Assert.Contains("TEST-1", exit.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_state_directory_that_cannot_be_written_makes_the_node_leave_and_exit_with_seventy_four()
+    public async Task Unwritable_state_directory_makes_the_node_leave_with_exit_code_74()
     {
         await using var cluster = new TestCluster(2);
-        await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2]), "a ring of two");
+        await cluster.WaitUntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2]), "a ring of two");
 
         ((IReservationSink)cluster.All[0].Host).ReservationFailed("cannot write /x: errno 28");
-        var exit = await cluster.All[0].Host.Completion.WaitAsync(Limit);
+        var exit = await cluster.All[0].Host.Completion.WaitAsync(WaitTimeout);
 
         Assert.Equal((ExitCode.InputOutput, "cannot write /x: errno 28"), (exit.Code, exit.Message));
-        await cluster.UntilAsync(() => cluster.All[1].Observer.Members is [2], "a ring of the remaining node");
+        await cluster.WaitUntilAsync(() => cluster.All[1].Observer.Members is [2], "a ring of the remaining node");
     }
 
     [Fact]
-    public async Task An_idle_ring_costs_next_to_no_processor_time()
+    public async Task Idle_ring_runs_few_loop_iterations()
     {
         await using var cluster = new TestCluster(3);
-        await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
-        await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Quiet > TimeSpan.FromSeconds(1)), "one second without events");
+        await cluster.WaitUntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
+        await cluster.WaitUntilAsync(() => cluster.All.All(node => node.Observer.SinceLastEvent > TimeSpan.FromSeconds(1)), "one second without events");
 
-        var turns = await TurnsAsync();
+        var iterations = await GetAverageIterationsAsync();
         await Task.Delay(TimeSpan.FromSeconds(2), TimeProvider.System);
-        var perSecond = (await TurnsAsync() - turns) / 2.0;
+        var perSecond = (await GetAverageIterationsAsync() - iterations) / 2.0;
 
         output.WriteLine($"{perSecond:F0} loop iterations per second per host while idle");
         Assert.InRange(perSecond, 0, 400);
 
-        async Task<double> TurnsAsync()
+        async Task<double> GetAverageIterationsAsync()
         {
             var all = await Task.WhenAll(cluster.All.Select(node => node.Host.QueryAsync(view => view.Iterations, CancellationToken.None)));
             return all.Average();
@@ -180,20 +180,20 @@ public sealed class RingHostTests(ITestOutputHelper output)
     [Theory]
     [InlineData(0, 1)]
     [InlineData(40_000, 5)]
-    public async Task A_steady_ring_allocates_next_to_nothing_on_its_thread(int messages, int rounds)
+    public async Task Ring_thread_allocates_almost_nothing_in_steady_state(int messages, int rounds)
     {
         await using var cluster = new TestCluster(3);
-        await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
+        await cluster.WaitUntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
         foreach (var node in cluster.All) node.Observer.IsRecording = false;
         await SendAsync(30_000);
         List<long> allocated = [];
         for (var round = 0; round < rounds; round++)
         {
-            var (bytes, turns) = await AllocatedAsync();
+            var (bytes, iterations) = await AllocatedAsync();
             await SendAsync(messages);
             if (messages == 0) await Task.Delay(TimeSpan.FromSeconds(2), TimeProvider.System);
             var after = await AllocatedAsync();
-            output.WriteLine($"{after.Bytes - bytes} bytes allocated in {after.Turns - turns} loop iterations for {messages} messages");
+            output.WriteLine($"{after.Bytes - bytes} bytes allocated in {after.Turns - iterations} loop iterations for {messages} messages");
             allocated.Add(after.Bytes - bytes);
         }
 
@@ -203,8 +203,8 @@ public sealed class RingHostTests(ITestOutputHelper output)
         async Task SendAsync(int count)
         {
             var before = cluster.All[0].Observer.Count;
-            await cluster.All[1].SendAsync(count).WaitAsync(Limit);
-            await cluster.UntilAsync(() => cluster.All[0].Observer.Count == before + count, "all messages");
+            await cluster.All[1].SendAsync(count).WaitAsync(WaitTimeout);
+            await cluster.WaitUntilAsync(() => cluster.All[0].Observer.Count == before + count, "all messages");
         }
 
         Task<(long Bytes, long Turns)> AllocatedAsync() =>
@@ -212,40 +212,40 @@ public sealed class RingHostTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task A_host_that_stands_back_for_its_clients_slows_the_ring_and_changes_no_view()
+    public async Task Backpressure_pauses_slow_the_ring_without_causing_a_view_change()
     {
         await using var cluster = new TestCluster(3);
-        await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
-        var views = cluster.All.Select(node => node.Observer.ViewAt).ToArray();
+        await cluster.WaitUntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
+        var views = cluster.All.Select(node => node.Observer.LastViewAt).ToArray();
         var slow = cluster.All[1];
-        ConcurrentQueue<Instant> asked = [];
+        ConcurrentQueue<Instant> pauseQueryTimes = [];
         var pause = TimeSpan.Zero;
-        slow.Observer.OnStandBack = max =>
+        slow.Observer.OnBackpressurePause = max =>
         {
             pause = max;
-            asked.Enqueue(slow.Host.Clock.Now);
-            return asked.Count <= 10 ? max : TimeSpan.Zero;
+            pauseQueryTimes.Enqueue(slow.Host.Clock.Now);
+            return pauseQueryTimes.Count <= 10 ? max : TimeSpan.Zero;
         };
 
         for (var message = 1; message <= 20; message++)
         {
             var expected = message;
-            await cluster.All[0].SendAsync(1).WaitAsync(Limit);
-            await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Count == expected), "the message delivered on every node");
+            await cluster.All[0].SendAsync(1).WaitAsync(WaitTimeout);
+            await cluster.WaitUntilAsync(() => cluster.All.All(node => node.Observer.Count == expected), "the message delivered on every node");
         }
 
-        Assert.All(asked.Take(10).Zip(asked.Skip(1)), pair => Assert.InRange(pair.Second - pair.First, pause, TimeSpan.MaxValue));
+        Assert.All(pauseQueryTimes.Take(10).Zip(pauseQueryTimes.Skip(1)), pair => Assert.InRange(pair.Second - pair.First, pause, TimeSpan.MaxValue));
         Assert.NotEqual(TimeSpan.Zero, pause);
-        Assert.InRange(asked.Count, 11, int.MaxValue);
-        Assert.Equal(views, cluster.All.Select(node => node.Observer.ViewAt));
+        Assert.InRange(pauseQueryTimes.Count, 11, int.MaxValue);
+        Assert.Equal(views, cluster.All.Select(node => node.Observer.LastViewAt));
     }
 
     [Fact]
-    public async Task Keys_are_exchanged_one_node_after_the_other_without_a_view_change()
+    public async Task Keys_are_rotated_node_by_node_without_a_view_change()
     {
         await using var cluster = new TestCluster(3);
-        await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
-        var views = cluster.All.Select(node => node.Observer.ViewAt).ToArray();
+        await cluster.WaitUntilAsync(() => cluster.All.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
+        var views = cluster.All.Select(node => node.Observer.LastViewAt).ToArray();
         byte[] old = [.. Enumerable.Range(0, 32).Select(i => (byte)i)];
         byte[] fresh = [.. old.Reverse()];
 
@@ -253,56 +253,56 @@ public sealed class RingHostTests(ITestOutputHelper output)
         await ReplaceEverywhere(new ClusterKey(1, false, old), new ClusterKey(2, true, fresh));
         await ReplaceEverywhere(new ClusterKey(2, true, fresh));
         await Assert.ThrowsAsync<ArgumentException>(() => ReplaceAsync(cluster.All[0].Host, []));
-        await cluster.All[0].SendAsync(100).WaitAsync(Limit);
-        await cluster.UntilAsync(() => cluster.All.All(node => node.Observer.Count == 100), "messages under the new key");
+        await cluster.All[0].SendAsync(100).WaitAsync(WaitTimeout);
+        await cluster.WaitUntilAsync(() => cluster.All.All(node => node.Observer.Count == 100), "messages under the new key");
 
-        Assert.Equal(views, cluster.All.Select(node => node.Observer.ViewAt));
+        Assert.Equal(views, cluster.All.Select(node => node.Observer.LastViewAt));
 
         async Task ReplaceEverywhere(params ClusterKey[] keys)
         {
-            foreach (var node in cluster.All) await ReplaceAsync(node.Host, keys).WaitAsync(Limit);
+            foreach (var node in cluster.All) await ReplaceAsync(node.Host, keys).WaitAsync(WaitTimeout);
         }
 
         static Task ReplaceAsync(RingHost host, IReadOnlyList<ClusterKey> keys) => host.InvokeAsync(loop => loop.Node.ReplaceKeys(loop.Now, keys, loop), CancellationToken.None);
     }
 
     [Fact]
-    public async Task A_node_alone_among_ports_without_a_socket_stays_calm()
+    public async Task Node_whose_peers_ports_are_closed_does_not_busy_loop()
     {
         await using var cluster = new TestCluster(3, started: 1);
-        await cluster.UntilAsync(() => cluster.All[0].Observer.Members is [1], "a ring of one");
+        await cluster.WaitUntilAsync(() => cluster.All[0].Observer.Members is [1], "a ring of one");
 
-        var turns = await cluster.All[0].Host.QueryAsync(view => view.Iterations, CancellationToken.None);
+        var iterations = await cluster.All[0].Host.QueryAsync(view => view.Iterations, CancellationToken.None);
         await Task.Delay(TimeSpan.FromSeconds(2), TimeProvider.System);
-        turns = await cluster.All[0].Host.QueryAsync(view => view.Iterations, CancellationToken.None) - turns;
+        iterations = await cluster.All[0].Host.QueryAsync(view => view.Iterations, CancellationToken.None) - iterations;
 
-        output.WriteLine($"{turns / 2} loop iterations per second");
-        Assert.InRange(turns, 0, 400);
+        output.WriteLine($"{iterations / 2} loop iterations per second");
+        Assert.InRange(iterations, 0, 400);
     }
 
     [Fact]
-    public async Task The_ring_thread_alone_is_favoured_where_that_is_permitted_and_says_so_once()
+    public async Task Only_the_ring_threads_priority_is_raised_if_permitted_and_this_is_reported_once()
     {
         await using var cluster = new TestCluster(1);
-        await cluster.UntilAsync(() => cluster.All[0].Observer.Members is [1], "a ring of one");
+        await cluster.WaitUntilAsync(() => cluster.All[0].Observer.Members is [1], "a ring of one");
 
         var nice = await cluster.All[0].Host.QueryAsync(_ => Libc.GetNice(), CancellationToken.None);
 
-        var told = Assert.Single(cluster.All[0].Observer.HostFacts.OfType<RingHostEvent.Priority>());
-        output.WriteLine(told.ToString());
-        Assert.Equal(told.Nice, nice);
-        Assert.Equal(told.Errno == 0, nice == -15);
+        var priorityEvent = Assert.Single(cluster.All[0].Observer.HostEvents.OfType<RingHostEvent.Priority>());
+        output.WriteLine(priorityEvent.ToString());
+        Assert.Equal(priorityEvent.Nice, nice);
+        Assert.Equal(priorityEvent.Errno == 0, nice == -15);
         Assert.True(Libc.GetNice() > -15, "the priority of another thread was raised too");
     }
 
     [Fact]
-    public async Task Submits_beyond_the_queue_wait_and_are_all_answered()
+    public async Task Submissions_beyond_the_queue_capacity_wait_and_are_all_accepted()
     {
         await using var cluster = new TestCluster(1, submitCapacity: 4);
-        await cluster.UntilAsync(() => cluster.All[0].Observer.Members is [1], "a ring of one");
+        await cluster.WaitUntilAsync(() => cluster.All[0].Observer.Members is [1], "a ring of one");
 
-        await cluster.All[0].SendAsync(2000).WaitAsync(Limit);
-        await cluster.UntilAsync(() => cluster.All[0].Observer.Delivered.Count == 2000, "all delivered");
+        await cluster.All[0].SendAsync(2000).WaitAsync(WaitTimeout);
+        await cluster.WaitUntilAsync(() => cluster.All[0].Observer.Delivered.Count == 2000, "all delivered");
 
         Assert.Equal(2000, cluster.All[0].Sink.Accepted);
     }
@@ -314,7 +314,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
 
         public TestCluster(int count, bool faults = false, int submitCapacity = 4096, int? started = null)
         {
-            var port = DatagramIoTests.Addresses("127.0.0.1", 1)[0].Links[0].Port;
+            var port = DatagramIoTests.CreatePeers("127.0.0.1", 1)[0].Links[0].Port;
             var peers = Enumerable.Range(1, count)
                 .Select(id => new RingPeer(new NodeId((ushort)id), [new IPEndPoint(new IPAddress([127, 0, 0, (byte)id]), port)])).ToArray();
             All = [.. peers.Take(started ?? count).Select(peer => new TestNode(peer.Node, peers, faults, submitCapacity, Reservations))];
@@ -322,7 +322,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
 
         public TestNode[] All { get; }
 
-        public async Task UntilAsync(Func<bool> condition, string what)
+        public async Task WaitUntilAsync(Func<bool> condition, string description)
         {
             var start = TimeProvider.System.GetTimestamp();
             while (!condition())
@@ -333,8 +333,8 @@ public sealed class RingHostTests(ITestOutputHelper output)
                         Assert.Fail((await ended).Message);
                 }
 
-                if (TimeProvider.System.GetElapsedTime(start) > Limit)
-                    Assert.Fail($"timed out after {Limit} waiting for: {what}; " + string.Join("; ", All.Select(node => $"{node.Id}: [{string.Join(",", node.Observer.Members)}] {node.Observer.Delivered.Count} delivered")));
+                if (TimeProvider.System.GetElapsedTime(start) > WaitTimeout)
+                    Assert.Fail($"timed out after {WaitTimeout} waiting for: {description}; " + string.Join("; ", All.Select(node => $"{node.Id}: [{string.Join(",", node.Observer.Members)}] {node.Observer.Delivered.Count} delivered")));
                 await Task.Delay(TimeSpan.FromMilliseconds(2), TimeProvider.System);
             }
         }
@@ -415,7 +415,7 @@ public sealed class RingHostTests(ITestOutputHelper output)
 
         public ConcurrentQueue<(RingId, Seq, int, NodeId, ulong)> Delivered { get; } = new();
 
-        public ConcurrentQueue<RingHostEvent> HostFacts { get; } = new();
+        public ConcurrentQueue<RingHostEvent> HostEvents { get; } = new();
 
         public int[] Members => _members;
 
@@ -427,39 +427,39 @@ public sealed class RingHostTests(ITestOutputHelper output)
         public int LeftCount { get; private set; }
 
         /// <summary>The time at which the last view was installed, in CLOCK_MONOTONIC nanoseconds.</summary>
-        public long ViewAt => Volatile.Read(ref _viewAt);
+        public long LastViewAt => Volatile.Read(ref _viewAt);
 
-        public TimeSpan Quiet => _clock.Now - new Instant(Volatile.Read(ref _lastEvent));
+        public TimeSpan SinceLastEvent => _clock.Now - new Instant(Volatile.Read(ref _lastEvent));
 
         public Action? OnDeliver { get; set; }
 
-        public Func<TimeSpan, TimeSpan>? OnStandBack { get; set; }
+        public Func<TimeSpan, TimeSpan>? OnBackpressurePause { get; set; }
 
-        public TimeSpan GetBackpressurePause(TimeSpan max) => OnStandBack?.Invoke(max) ?? TimeSpan.Zero;
+        public TimeSpan GetBackpressurePause(TimeSpan max) => OnBackpressurePause?.Invoke(max) ?? TimeSpan.Zero;
 
         public void Deliver(in Delivery delivery, ReadOnlySpan<byte> payload)
         {
             OnDeliver?.Invoke();
             Volatile.Write(ref _count, _count + 1);
             if (IsRecording) Delivered.Enqueue((delivery.Ring, delivery.Seq, delivery.Index, delivery.Sender, delivery.Counter));
-            Note();
+            RecordEventTime();
         }
 
         public void InstallView(View view)
         {
-            Note();
+            RecordEventTime();
             Volatile.Write(ref _viewAt, _clock.ToMonotonicNanoseconds(_clock.Now));
             if (!view.Transitional) _members = [.. view.Members.Select(member => (int)member.Node.Value)];
         }
 
-        public void MessageFailed(ulong counter) => Note();
+        public void MessageFailed(ulong counter) => RecordEventTime();
 
-        public void LogEvent(NodeLogEvent nodeEvent) => Note();
+        public void LogEvent(NodeLogEvent nodeEvent) => RecordEventTime();
 
         public void OnHostEvent(RingHostEvent hostEvent)
         {
-            HostFacts.Enqueue(hostEvent);
-            Note();
+            HostEvents.Enqueue(hostEvent);
+            RecordEventTime();
         }
 
         public void OnBatchEnd()
@@ -468,6 +468,6 @@ public sealed class RingHostTests(ITestOutputHelper output)
 
         public void Left() => LeftCount++;
 
-        private void Note() => Volatile.Write(ref _lastEvent, _clock.Now.Nanoseconds);
+        private void RecordEventTime() => Volatile.Write(ref _lastEvent, _clock.Now.Nanoseconds);
     }
 }

@@ -10,63 +10,63 @@ namespace Membership.Daemon.Tests.Ring;
 /// <summary>Tests the code paths that loopback's 64 KiB MTU never reaches. Each test runs in a temporary network namespace created by its own thread.</summary>
 public sealed partial class SegmentationTests
 {
-    private const int NewNetwork = 0x4000_0000;
+    private const int CloneNewNet = 0x4000_0000;
 
     [RootFact("enters a network namespace")]
-    public void Segments_longer_than_the_device_takes_are_counted_and_the_shorter_rest_arrives()
+    public void Segments_over_the_mtu_are_counted_as_too_long_and_the_short_last_one_arrives()
     {
-        InNamespace(mtu: 1500, () =>
+        RunInNetworkNamespace(mtu: 1500, () =>
         {
-            using var pair = new Ends();
+            using var pair = new SocketPair();
 
             pair.First.Transmit(new LinkId(0), NodeSet.Of(1), new byte[(3 * 2000) + 500], 2000);
 
-            Assert.Equal([500], pair.LengthsAtSecond(1));
+            Assert.Equal([500], pair.ReceiveLengthsAtSecond(1));
             Assert.Equal(3, pair.First.Counters[0].SendTooLong);
             Assert.Equal(1, pair.First.Counters[0].DatagramsSent);
         });
     }
 
     [RootFact("enters a network namespace")]
-    public void Being_too_long_once_does_not_give_up_segmentation()
+    public void One_oversized_send_does_not_disable_segmentation_offload()
     {
-        InNamespace(mtu: 1500, () =>
+        RunInNetworkNamespace(mtu: 1500, () =>
         {
-            using var pair = new Ends();
+            using var pair = new SocketPair();
             pair.First.Transmit(new LinkId(0), NodeSet.Of(1), new byte[2 * 2000], 2000);
             var calls = pair.First.Counters[0].SendCalls;
 
             pair.First.Transmit(new LinkId(0), NodeSet.Of(1), new byte[20 * 1400], 1400);
 
-            Assert.Equal(Enumerable.Repeat(1400, 20), pair.LengthsAtSecond(20));
+            Assert.Equal(Enumerable.Repeat(1400, 20), pair.ReceiveLengthsAtSecond(20));
             Assert.Equal(1, pair.First.Counters[0].SendCalls - calls);
         });
     }
 
     [RootFact("enters a network namespace")]
-    public void A_network_without_a_way_is_counted_as_unreachable_and_other_peers_get_theirs()
+    public void Peer_without_a_route_is_counted_as_unreachable_and_other_peers_still_receive()
     {
-        InNamespace(mtu: 1500, () =>
+        RunInNetworkNamespace(mtu: 1500, () =>
         {
-            using var pair = new Ends(extra: new IPEndPoint(IPAddress.Parse("203.0.113.1"), 5405));
+            using var pair = new SocketPair(extra: new IPEndPoint(IPAddress.Parse("203.0.113.1"), 5405));
 
             pair.First.Transmit(new LinkId(0), NodeSet.Of(1).With(2), new byte[10 * 100], 100);
 
-            Assert.Equal(10, pair.LengthsAtSecond(10).Count);
+            Assert.Equal(10, pair.ReceiveLengthsAtSecond(10).Count);
             Assert.Equal(10, pair.First.Counters[0].SendUnreachable);
             Assert.Equal(10, pair.First.Counters[0].DatagramsSent);
         });
     }
 
     /// <summary>Runs a test on a dedicated thread in a new network namespace. The namespace is destroyed when the thread and its sockets are gone.</summary>
-    private static void InNamespace(int mtu, Action test)
+    private static void RunInNetworkNamespace(int mtu, Action test)
     {
         Exception? failure = null;
         var thread = new Thread(() =>
         {
             try
             {
-                Assert.True(Unshare(NewNetwork) == 0, $"unshare: errno {Marshal.GetLastPInvokeError()}");
+                Assert.True(Unshare(CloneNewNet) == 0, $"unshare: errno {Marshal.GetLastPInvokeError()}");
                 using var ip = Process.Start("ip", ["link", "set", "lo", "up", "mtu", mtu.ToString(System.Globalization.CultureInfo.InvariantCulture)]);
                 ip.WaitForExit();
                 Assert.Equal(0, ip.ExitCode);
@@ -85,12 +85,12 @@ public sealed partial class SegmentationTests
     [LibraryImport("libc", EntryPoint = "unshare", SetLastError = true)]
     private static partial int Unshare(int flags);
 
-    private sealed class Ends : IDatagramHandler, IDisposable
+    private sealed class SocketPair : IDatagramHandler, IDisposable
     {
         private readonly DatagramIo _second;
         private readonly List<int> _lengths = [];
 
-        public Ends(IPEndPoint? extra = null)
+        public SocketPair(IPEndPoint? extra = null)
         {
             List<RingPeer> peers = [.. new byte[] { 1, 2 }.Select(id => new RingPeer(new NodeId(id), [new IPEndPoint(new IPAddress([127, 0, 0, id]), 5405)]))];
             if (extra is not null) peers.Add(new RingPeer(new NodeId(3), [extra]));
@@ -103,10 +103,10 @@ public sealed partial class SegmentationTests
 
         public DatagramIo First { get; }
 
-        public List<int> LengthsAtSecond(int count)
+        public List<int> ReceiveLengthsAtSecond(int count)
         {
             using var poll = new PollSet(1);
-            DatagramIoTests.Until(() => _lengths.Count >= count, () =>
+            DatagramIoTests.PollUntil(() => _lengths.Count >= count, () =>
             {
                 poll.Clear();
                 _second.AddTo(poll);

@@ -9,112 +9,112 @@ namespace Membership.Daemon.Tests.Ring;
 /// <summary>Tests tripwires (idle TCP connections that detect a crash) between two nodes on loopback. The test supplies the thread and the clock.</summary>
 public sealed class TripwireTests
 {
-    private static readonly TimeSpan Retry = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
 
     [Theory]
     [InlineData("127.0.0.1", "127.0.0.2")]
     [InlineData("::1", "::1")]
-    public void A_neighbour_that_goes_away_is_noticed_by_the_one_that_connected(string first, string second)
+    public void Connecting_node_detects_that_its_neighbour_is_gone(string first, string second)
     {
-        using var one = new End(first, second, self: 0);
-        var two = new End(first, second, self: 1, one);
+        using var one = new TestEndpoint(first, second, self: 0);
+        var two = new TestEndpoint(first, second, self: 1, one);
         one.Wires.SetNeighbours(default, NodeSet.Of(1));
-        DatagramIoTests.Until(() => one.Wires.Established == NodeSet.Of(1), () => one.Turn(two));
+        DatagramIoTests.PollUntil(() => one.Wires.Established == NodeSet.Of(1), () => one.PollOnce(two));
 
         two.Dispose();
         var broken = NodeSet.Empty;
-        DatagramIoTests.Until(() => !broken.IsEmpty, () => broken = one.Turn());
+        DatagramIoTests.PollUntil(() => !broken.IsEmpty, () => broken = one.PollOnce());
 
         Assert.Equal(NodeSet.Of(1), broken);
         Assert.Equal(NodeSet.Empty, one.Wires.Established);
     }
 
     [Fact]
-    public void The_side_that_was_connected_to_notices_as_well()
+    public void Accepting_node_detects_that_its_neighbour_is_gone()
     {
-        var one = new End("127.0.0.1", "127.0.0.2", self: 0);
-        using var two = new End("127.0.0.1", "127.0.0.2", self: 1, one);
+        var one = new TestEndpoint("127.0.0.1", "127.0.0.2", self: 0);
+        using var two = new TestEndpoint("127.0.0.1", "127.0.0.2", self: 1, one);
         one.Wires.SetNeighbours(default, NodeSet.Of(1));
-        DatagramIoTests.Until(() => two.Wires.Established == NodeSet.Of(0), () => two.Turn(one));
+        DatagramIoTests.PollUntil(() => two.Wires.Established == NodeSet.Of(0), () => two.PollOnce(one));
 
         one.Dispose();
         var broken = NodeSet.Empty;
-        DatagramIoTests.Until(() => !broken.IsEmpty, () => broken = two.Turn());
+        DatagramIoTests.PollUntil(() => !broken.IsEmpty, () => broken = two.PollOnce());
 
         Assert.Equal(NodeSet.Of(0), broken);
     }
 
     [Fact]
-    public void A_lost_tripwire_is_connected_again_at_the_pace_of_the_retry_and_not_before()
+    public void Lost_tripwire_is_reconnected_after_the_retry_interval()
     {
-        using var one = new End("127.0.0.1", "127.0.0.2", self: 0);
-        var two = new End("127.0.0.1", "127.0.0.2", self: 1, one);
+        using var one = new TestEndpoint("127.0.0.1", "127.0.0.2", self: 0);
+        var two = new TestEndpoint("127.0.0.1", "127.0.0.2", self: 1, one);
         one.Wires.SetNeighbours(default, NodeSet.Of(1));
-        DatagramIoTests.Until(() => !one.Wires.Established.IsEmpty, () => one.Turn(two));
+        DatagramIoTests.PollUntil(() => !one.Wires.Established.IsEmpty, () => one.PollOnce(two));
         two.Dispose();
         var broken = NodeSet.Empty;
-        DatagramIoTests.Until(() => !broken.IsEmpty, () => broken = one.Turn());
+        DatagramIoTests.PollUntil(() => !broken.IsEmpty, () => broken = one.PollOnce());
 
-        Assert.Equal(one.Now + Retry, one.Wires.NextDeadline);
-        using var again = new End("127.0.0.1", "127.0.0.2", self: 1, one);
-        one.Now += Retry;
-        DatagramIoTests.Until(() => !one.Wires.Established.IsEmpty, () => one.Turn(again));
+        Assert.Equal(one.Now + RetryInterval, one.Wires.NextDeadline);
+        using var again = new TestEndpoint("127.0.0.1", "127.0.0.2", self: 1, one);
+        one.Now += RetryInterval;
+        DatagramIoTests.PollUntil(() => !one.Wires.Established.IsEmpty, () => one.PollOnce(again));
     }
 
     [Fact]
-    public void A_node_that_is_no_longer_a_neighbour_is_not_alarmed_by_a_closed_connection()
+    public void Tripwire_to_a_former_neighbour_stays_open_so_no_crash_is_reported()
     {
-        using var one = new End("127.0.0.1", "127.0.0.2", self: 0);
-        using var two = new End("127.0.0.1", "127.0.0.2", self: 1, one);
+        using var one = new TestEndpoint("127.0.0.1", "127.0.0.2", self: 0);
+        using var two = new TestEndpoint("127.0.0.1", "127.0.0.2", self: 1, one);
         one.Wires.SetNeighbours(default, NodeSet.Of(1));
-        DatagramIoTests.Until(() => !two.Wires.Established.IsEmpty, () => two.Turn(one));
+        DatagramIoTests.PollUntil(() => !two.Wires.Established.IsEmpty, () => two.PollOnce(one));
 
         one.Wires.SetNeighbours(default, NodeSet.Empty);
-        for (var turn = 0; turn < 20; turn++) Assert.Equal(NodeSet.Empty, one.Turn(two) | two.Turn());
+        for (var iteration = 0; iteration < 20; iteration++) Assert.Equal(NodeSet.Empty, one.PollOnce(two) | two.PollOnce());
 
         Assert.Equal(NodeSet.Of(0), two.Wires.Established);
         Assert.Equal(Instant.Never, one.Wires.NextDeadline);
     }
 
     [Fact]
-    public void A_tripwire_that_stands_wakes_nobody()
+    public void Established_tripwire_causes_no_wakeups()
     {
-        using var one = new End("127.0.0.1", "127.0.0.2", self: 0);
-        using var two = new End("127.0.0.1", "127.0.0.2", self: 1, one);
+        using var one = new TestEndpoint("127.0.0.1", "127.0.0.2", self: 0);
+        using var two = new TestEndpoint("127.0.0.1", "127.0.0.2", self: 1, one);
         one.Wires.SetNeighbours(default, NodeSet.Of(1));
-        DatagramIoTests.Until(() => !one.Wires.Established.IsEmpty && !two.Wires.Established.IsEmpty, () => two.Turn(one));
+        DatagramIoTests.PollUntil(() => !one.Wires.Established.IsEmpty && !two.Wires.Established.IsEmpty, () => two.PollOnce(one));
 
         Assert.Equal((false, false), (one.IsReady(), two.IsReady()));
     }
 
     [Fact]
-    public void A_stranger_is_closed_at_once_and_a_byte_closes_a_tripwire()
+    public void Connection_is_closed_if_it_comes_from_an_unknown_address_or_sends_data()
     {
-        using var one = new End("127.0.0.1", "127.0.0.2", self: 0);
-        using var stranger = Connect(IPAddress.Parse("127.0.0.9"), one.Peers[0].Links[0]);
-        DatagramIoTests.Until(() => stranger.Poll(0, SelectMode.SelectRead), () => one.Turn());
-        Assert.Equal(0, stranger.Receive(new byte[1]));
+        using var one = new TestEndpoint("127.0.0.1", "127.0.0.2", self: 0);
+        using var unknownPeer = Connect(IPAddress.Parse("127.0.0.9"), one.Peers[0].Links[0]);
+        DatagramIoTests.PollUntil(() => unknownPeer.Poll(0, SelectMode.SelectRead), () => one.PollOnce());
+        Assert.Equal(0, unknownPeer.Receive(new byte[1]));
 
-        using var talker = Connect(IPAddress.Parse("127.0.0.2"), one.Peers[0].Links[0]);
-        DatagramIoTests.Until(() => !one.Wires.Established.IsEmpty, () => one.Turn());
-        talker.Send([1]);
-        DatagramIoTests.Until(() => one.Wires.Established.IsEmpty, () => one.Turn());
+        using var sendingPeer = Connect(IPAddress.Parse("127.0.0.2"), one.Peers[0].Links[0]);
+        DatagramIoTests.PollUntil(() => !one.Wires.Established.IsEmpty, () => one.PollOnce());
+        sendingPeer.Send([1]);
+        DatagramIoTests.PollUntil(() => one.Wires.Established.IsEmpty, () => one.PollOnce());
     }
 
     [Fact]
-    public void An_attempt_that_comes_to_nothing_is_followed_by_one_on_the_next_link()
+    public void Failed_connection_attempt_is_retried_on_the_next_link()
     {
-        var peers = DatagramIoTests.Addresses("127.0.0.1", 2, links: 2);
-        using var one = new End(peers, self: 0);
+        var peers = DatagramIoTests.CreatePeers("127.0.0.1", 2, links: 2);
+        using var one = new TestEndpoint(peers, self: 0);
         using var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         listener.Bind(peers[1].Links[1]); // the peer listens on link B but not on link A
         listener.Listen();
 
         one.Wires.SetNeighbours(default, NodeSet.Of(1));
-        DatagramIoTests.Until(() => !one.Wires.Established.IsEmpty, () =>
+        DatagramIoTests.PollUntil(() => !one.Wires.Established.IsEmpty, () =>
         {
-            one.Turn();
-            one.Now += Retry;
+            one.PollOnce();
+            one.Now += RetryInterval;
         });
 
         Assert.Equal(NodeSet.Of(1), one.Wires.Established);
@@ -128,23 +128,23 @@ public sealed class TripwireTests
         return socket;
     }
 
-    private sealed class End : IDatagramHandler, IDisposable
+    private sealed class TestEndpoint : IDatagramHandler, IDisposable
     {
-        private readonly AddressBook[] _books;
+        private readonly AddressBook[] _addressBooks;
         private readonly PollSet _poll = new(1);
         private bool _isDisposed;
 
-        public End(string first, string second, int self, End? other = null)
-            : this(other?.Peers ?? [DatagramIoTests.Addresses(first, 1)[0], DatagramIoTests.Addresses(second, 1)[0] with { Node = new NodeId(2) }], self)
+        public TestEndpoint(string first, string second, int self, TestEndpoint? other = null)
+            : this(other?.Peers ?? [DatagramIoTests.CreatePeers(first, 1)[0], DatagramIoTests.CreatePeers(second, 1)[0] with { Node = new NodeId(2) }], self)
         {
         }
 
-        public End(RingPeer[] peers, int self)
+        public TestEndpoint(RingPeer[] peers, int self)
         {
             Peers = peers;
             var nodes = new NodeTable(peers.Select(peer => peer.Node));
-            _books = [.. peers[0].Links.Select((_, link) => new AddressBook(nodes, peers, new LinkId((byte)link)))];
-            Wires = new Tripwires(_books, self, peers.Length, Retry, TimeSpan.FromSeconds(1));
+            _addressBooks = [.. peers[0].Links.Select((_, link) => new AddressBook(nodes, peers, new LinkId((byte)link)))];
+            Wires = new Tripwires(_addressBooks, self, peers.Length, RetryInterval, TimeSpan.FromSeconds(1));
             Wires.Listen(default, this);
         }
 
@@ -154,28 +154,28 @@ public sealed class TripwireTests
 
         public Instant Now { get; set; }
 
-        public NodeSet Turn()
+        public NodeSet PollOnce()
         {
             Wires.OnTick(Now, this);
             _poll.Clear();
-            var place = _poll.Add(Wires.Descriptor, Libc.PollIn);
+            var pollIndex = _poll.Add(Wires.Descriptor, Libc.PollIn);
             _poll.Wait(1_000_000);
-            return _poll.GetReadyEvents(place) != 0 ? Wires.CollectClosed(Now) : NodeSet.Empty;
+            return _poll.GetReadyEvents(pollIndex) != 0 ? Wires.CollectClosed(Now) : NodeSet.Empty;
         }
 
         /// <summary>Returns whether the descriptor is readable, which would wake the ring loop immediately.</summary>
         public bool IsReady()
         {
             _poll.Clear();
-            var place = _poll.Add(Wires.Descriptor, Libc.PollIn);
+            var pollIndex = _poll.Add(Wires.Descriptor, Libc.PollIn);
             _poll.Wait(0);
-            return _poll.GetReadyEvents(place) != 0;
+            return _poll.GetReadyEvents(pollIndex) != 0;
         }
 
-        public NodeSet Turn(End other)
+        public NodeSet PollOnce(TestEndpoint other)
         {
-            other.Turn();
-            return Turn();
+            other.PollOnce();
+            return PollOnce();
         }
 
         public void OnDatagram(LinkId link, int position, ReadOnlySpan<byte> datagram)
@@ -194,7 +194,7 @@ public sealed class TripwireTests
             _isDisposed = true;
             Wires.Dispose();
             _poll.Dispose();
-            foreach (var book in _books) book.Dispose();
+            foreach (var book in _addressBooks) book.Dispose();
         }
     }
 }

@@ -8,10 +8,10 @@ namespace Membership.Daemon.Tests.State;
 /// <summary>Tests that ring sequence numbers are never reused, however the state files are damaged.</summary>
 public sealed class StateDirectoryTests
 {
-    private const ulong Safety = StateDirectory.SafetySequences;
+    private const ulong SafetyMargin = StateDirectory.SafetySequences;
 
     [Fact]
-    public void A_first_start_begins_at_zero_where_the_clock_cannot_be_right()
+    public void First_start_begins_at_sequence_zero_if_the_clock_is_implausible()
     {
         using var temporary = new TemporaryState();
 
@@ -28,7 +28,7 @@ public sealed class StateDirectoryTests
     [InlineData(2021, 366 * 86400)]
     [InlineData(2087, 2114380800)]
     [InlineData(2089, 0)]
-    public void A_new_directory_begins_at_the_clock_so_that_tokens_rise_though_all_state_was_lost(int year, ulong sequence)
+    public void New_directory_seeds_the_sequence_from_the_clock_so_fencing_tokens_rise_after_state_loss(int year, ulong sequence)
     {
         using var temporary = new TemporaryState();
 
@@ -38,12 +38,12 @@ public sealed class StateDirectoryTests
     }
 
     [Fact]
-    public void What_a_ring_did_not_use_is_given_back_at_an_orderly_end()
+    public void Unused_sequence_numbers_are_released_on_clean_shutdown()
     {
         using var temporary = new TemporaryState();
         using (var state = temporary.Open())
         {
-            state.Request(5000, new Sink());
+            state.Request(5000, new RecordingReservationSink());
             state.ReleaseUnusedSequences(4008);
         }
 
@@ -51,7 +51,7 @@ public sealed class StateDirectoryTests
     }
 
     [Fact]
-    public void Starts_that_come_to_no_ring_use_no_sequence_up()
+    public void Starts_that_form_no_ring_consume_no_sequence_numbers()
     {
         using var temporary = new TemporaryState();
         temporary.Reserve(5000);
@@ -60,7 +60,7 @@ public sealed class StateDirectoryTests
     }
 
     [Fact]
-    public void A_later_start_goes_on_after_everything_reserved()
+    public void Restart_continues_after_the_highest_reserved_sequence_number()
     {
         using var temporary = new TemporaryState();
         temporary.Reserve(1_000_000);
@@ -72,7 +72,7 @@ public sealed class StateDirectoryTests
     }
 
     [Fact]
-    public void A_reservation_below_the_newest_is_confirmed_and_lowers_nothing()
+    public void Lower_reservation_is_confirmed_without_lowering_the_stored_sequence()
     {
         using var temporary = new TemporaryState();
         temporary.Reserve(5000);
@@ -83,7 +83,7 @@ public sealed class StateDirectoryTests
     }
 
     [Fact]
-    public void Directory_and_files_are_for_the_owner_alone()
+    public void State_directory_and_files_are_accessible_only_to_the_owner()
     {
         using var temporary = new TemporaryState();
         temporary.Reserve(5000);
@@ -95,7 +95,7 @@ public sealed class StateDirectoryTests
     }
 
     [Fact]
-    public void A_second_daemon_on_the_same_directory_is_refused_and_told_the_process()
+    public void Second_daemon_on_the_same_directory_is_rejected_with_the_owners_process_id()
     {
         using var temporary = new TemporaryState();
         using var first = temporary.Open();
@@ -109,7 +109,7 @@ public sealed class StateDirectoryTests
     }
 
     [Fact]
-    public void A_directory_everybody_may_write_into_is_refused()
+    public void World_writable_state_directory_is_rejected()
     {
         using var temporary = new TemporaryState();
         Directory.CreateDirectory(temporary.Path);
@@ -135,32 +135,32 @@ public sealed class StateDirectoryTests
     [Theory]
     [InlineData("ring.0")]
     [InlineData("ring.1")]
-    public void One_file_cut_at_any_byte_costs_two_blocks_and_never_a_number(string name) =>
-        DamageOne(name, whole => Enumerable.Range(0, whole.Length).Select(length => whole[..length]));
+    public void One_truncated_file_skips_the_safety_margin_and_never_reuses_a_sequence(string name) =>
+        AssertRecoveryFromOneDamagedFile(name, intact => Enumerable.Range(0, intact.Length).Select(length => intact[..length]));
 
     [Theory]
     [InlineData("ring.0")]
     [InlineData("ring.1")]
-    public void One_file_with_a_flipped_bit_in_any_byte_costs_two_blocks_and_never_a_number(string name) =>
-        DamageOne(name, whole => Enumerable.Range(0, whole.Length).Select(at => Flipped(whole, (at * 8) + (at % 8))));
+    public void One_file_with_a_flipped_bit_skips_the_safety_margin_and_never_reuses_a_sequence(string name) =>
+        AssertRecoveryFromOneDamagedFile(name, intact => Enumerable.Range(0, intact.Length).Select(at => Flipped(intact, (at * 8) + (at % 8))));
 
     [Fact]
-    public void A_file_with_any_bit_flipped_is_not_read()
+    public void Reservation_file_with_any_flipped_bit_is_rejected()
     {
-        var whole = StateDirectory.ReservationFile.Encode(1, new Reservation(5000));
+        var intact = StateDirectory.ReservationFile.Encode(1, new Reservation(5000));
 
-        Assert.True(StateDirectory.ReservationFile.TryDecode(whole, out _, out _));
-        Assert.All(Enumerable.Range(0, whole.Length * 8), bit => Assert.False(StateDirectory.ReservationFile.TryDecode(Flipped(whole, bit), out _, out _)));
+        Assert.True(StateDirectory.ReservationFile.TryDecode(intact, out _, out _));
+        Assert.All(Enumerable.Range(0, intact.Length * 8), bit => Assert.False(StateDirectory.ReservationFile.TryDecode(Flipped(intact, bit), out _, out _)));
     }
 
     [Theory]
     [InlineData("ring.0")]
     [InlineData("ring.1")]
-    public void One_file_zeroed_or_too_long_costs_two_blocks_and_never_a_number(string name) =>
-        DamageOne(name, whole => [new byte[whole.Length], new byte[4096], [.. whole, 0]]);
+    public void One_zeroed_or_oversized_file_skips_the_safety_margin_and_never_reuses_a_sequence(string name) =>
+        AssertRecoveryFromOneDamagedFile(name, intact => [new byte[intact.Length], new byte[4096], [.. intact, 0]]);
 
     [Fact]
-    public void Both_files_damaged_is_refused_with_the_remedy_until_a_new_identity_is_accepted()
+    public void Startup_fails_with_both_files_damaged_until_a_new_identity_is_accepted()
     {
         using var temporary = new TemporaryState();
         temporary.Reserve(5000);
@@ -178,7 +178,7 @@ public sealed class StateDirectoryTests
     }
 
     [Fact]
-    public void One_file_damaged_and_the_other_gone_is_refused_too()
+    public void Startup_fails_with_one_file_damaged_and_the_other_missing()
     {
         using var temporary = new TemporaryState();
         temporary.Reserve(5000);
@@ -189,7 +189,7 @@ public sealed class StateDirectoryTests
     }
 
     [Fact]
-    public void Accepting_a_new_identity_changes_nothing_where_the_old_one_is_readable()
+    public void Accepting_a_new_identity_has_no_effect_if_the_state_is_readable()
     {
         using var temporary = new TemporaryState();
         temporary.Reserve(5000);
@@ -211,11 +211,11 @@ public sealed class StateDirectoryTests
         for (var torn = 0; torn <= next.One.Length; torn++)
         {
             // Simulate a crash during the first write, then during the second. After the first (not yet confirmed), at least the old number must survive. After the second, the new number must.
-            Assert.InRange(After([.. next.One[..torn]], old.Zero), 5000UL, 9_000_000UL);
-            Assert.InRange(After(next.One, [.. next.Zero[..torn]]), 9_000_000UL, 9_000_000UL + Safety);
+            Assert.InRange(SequenceAfterCrash([.. next.One[..torn]], old.Zero), 5000UL, 9_000_000UL);
+            Assert.InRange(SequenceAfterCrash(next.One, [.. next.Zero[..torn]]), 9_000_000UL, 9_000_000UL + SafetyMargin);
         }
 
-        ulong After(byte[] one, byte[] zero)
+        ulong SequenceAfterCrash(byte[] one, byte[] zero)
         {
             File.WriteAllBytes(temporary.File("ring.0"), zero);
             File.WriteAllBytes(temporary.File("ring.1"), one);
@@ -224,7 +224,7 @@ public sealed class StateDirectoryTests
     }
 
     [Fact]
-    public void A_half_written_temporary_file_of_a_crash_is_ignored_and_removed()
+    public void Partial_temporary_file_left_by_a_crash_is_ignored_and_removed()
     {
         using var temporary = new TemporaryState();
         temporary.Reserve(5000);
@@ -242,10 +242,10 @@ public sealed class StateDirectoryTests
         Run("mount", "-t", "tmpfs", "-o", "size=64k,mode=700", "tmpfs", temporary.Path);
         try
         {
-            var sink = new Sink();
+            var sink = new RecordingReservationSink();
             using (var state = temporary.Open())
             {
-                Fill(temporary.File("filler"));
+                FillFileSystem(temporary.File("filler"));
                 state.Request(9000, sink);
             }
 
@@ -261,7 +261,7 @@ public sealed class StateDirectoryTests
         }
     }
 
-    private static void DamageOne(string name, Func<byte[], IEnumerable<byte[]>> damages)
+    private static void AssertRecoveryFromOneDamagedFile(string name, Func<byte[], IEnumerable<byte[]>> damages)
     {
         using var temporary = new TemporaryState();
         temporary.Reserve(5000);
@@ -274,22 +274,22 @@ public sealed class StateDirectoryTests
 
             using (var state = temporary.Open())
             {
-                Assert.Equal(5000 + Safety, state.RingSequence);
+                Assert.Equal(5000 + SafetyMargin, state.RingSequence);
                 Assert.Contains(name, state.Warning, StringComparison.Ordinal);
             }
 
-            Assert.Equal(5000 + Safety, temporary.SequenceAfterStart()); // the previous start repaired both files
+            Assert.Equal(5000 + SafetyMargin, temporary.SequenceAfterStart()); // the previous start repaired both files
         }
     }
 
-    private static byte[] Flipped(byte[] whole, int bit)
+    private static byte[] Flipped(byte[] intact, int bit)
     {
-        var flipped = whole.ToArray();
+        var flipped = intact.ToArray();
         flipped[bit / 8] ^= (byte)(1 << bit % 8);
         return flipped;
     }
 
-    private static void Fill(string path)
+    private static void FillFileSystem(string path)
     {
         using var filler = new FileStream(path, FileMode.Create, FileAccess.Write, FileShare.None, bufferSize: 0);
         try

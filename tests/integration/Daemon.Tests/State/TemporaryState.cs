@@ -7,22 +7,22 @@ namespace Membership.Daemon.Tests.State;
 /// <summary>A state directory inside a new temporary directory. It is placed in /dev/shm if possible, because tests write thousands of damaged files and each write would wait for the disk.</summary>
 internal sealed class TemporaryState : IDisposable
 {
-    private const string Memory = "/dev/shm";
+    private const string SharedMemoryDirectory = "/dev/shm";
 
     private readonly DirectoryInfo _root =
-        Directory.CreateDirectory(System.IO.Path.Combine(Directory.Exists(Memory) ? Memory : System.IO.Path.GetTempPath(), $"membership-state-{Guid.NewGuid():N}"));
+        Directory.CreateDirectory(System.IO.Path.Combine(Directory.Exists(SharedMemoryDirectory) ? SharedMemoryDirectory : System.IO.Path.GetTempPath(), $"membership-state-{Guid.NewGuid():N}"));
 
     public string Path => System.IO.Path.Combine(_root.FullName, "state");
 
     public string File(string name) => System.IO.Path.Combine(Path, name);
 
-    public StateDirectory Open(bool acceptNewIdentity = false, int year = 1970) => StateDirectory.Open(Path, acceptNewIdentity, new Calendar(year));
+    public StateDirectory Open(bool acceptNewIdentity = false, int year = 1970) => StateDirectory.Open(Path, acceptNewIdentity, new FixedYearClock(year));
 
     /// <summary>Opens the state directory, reserves ring sequence numbers up to the given one, and closes it.</summary>
     public void Reserve(ulong upTo)
     {
         using var state = Open();
-        var sink = new Sink();
+        var sink = new RecordingReservationSink();
         state.Request(upTo, sink);
         state.Dispose();
         Assert.Null(sink.Failure);
@@ -38,14 +38,14 @@ internal sealed class TemporaryState : IDisposable
 
     public void Dispose() => _root.Delete(recursive: true);
 
-    private sealed class Calendar(int year) : TimeProvider
+    private sealed class FixedYearClock(int year) : TimeProvider
     {
         public override DateTimeOffset GetUtcNow() => new(year, 1, 1, 0, 0, 0, TimeSpan.Zero);
     }
 }
 
 /// <summary>Records the results that the persistence thread reports. Read them after disposing the state directory.</summary>
-internal sealed class Sink : IReservationSink
+internal sealed class RecordingReservationSink : IReservationSink
 {
     private readonly TaskCompletionSource<string> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 

@@ -14,35 +14,35 @@ public sealed class ReceiptTests
     private readonly ReceiptTable _table = new(16 * 1024 * 1024);
 
     [Fact]
-    public async Task Receipts_come_in_order_of_submission_whatever_the_order_of_the_answers()
+    public async Task Receipts_come_in_submission_order_even_if_outcomes_arrive_out_of_order()
     {
         var window = new ReceiptWindow(_table, new BatchSignal());
         for (var i = 0; i < 3; i++) window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupStatus.Accepted, (ulong)i + 1));
 
         _table.OnDelivered(Delivery(2), 20);
-        Assert.Empty(Drained(window));
+        Assert.Empty(DrainReceipts(window));
         _table.OnDelivered(Delivery(1), 10);
-        Assert.Equal([1UL, 2UL], Drained(window).Select(r => r.Counter));
+        Assert.Equal([1UL, 2UL], DrainReceipts(window).Select(r => r.Counter));
         _table.OnNeverOrdered(3, 30);
 
-        var last = Assert.Single(Drained(window));
+        var last = Assert.Single(DrainReceipts(window));
         Assert.Equal((3UL, true), (last.Counter, last.Failure.Contains("left the cluster", StringComparison.Ordinal)));
     }
 
     [Fact]
-    public async Task A_message_that_was_refused_has_a_receipt_with_the_limit_and_no_counter()
+    public async Task Receipt_of_an_oversized_message_states_the_limit_and_has_no_counter()
     {
         var window = new ReceiptWindow(_table, new BatchSignal());
 
         window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupStatus.TooLarge, 0));
 
-        var receipt = Assert.Single(Drained(window));
+        var receipt = Assert.Single(DrainReceipts(window));
         Assert.Equal(0UL, receipt.Counter);
         Assert.Contains("16777216 bytes", receipt.Failure, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_full_window_makes_the_client_wait_until_receipts_are_taken()
+    public async Task Full_receipt_window_blocks_the_client_until_receipts_are_read()
     {
         var window = new ReceiptWindow(_table, new BatchSignal());
         for (var i = 0; i < ReceiptWindow.Capacity; i++) window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupStatus.Accepted, (ulong)i + 1));
@@ -51,13 +51,13 @@ public sealed class ReceiptTests
         Assert.False(waiting.IsCompleted);
         _table.OnDelivered(Delivery(1), 1);
         Assert.False(waiting.IsCompleted);
-        Assert.Single(Drained(window));
+        Assert.Single(DrainReceipts(window));
 
         Assert.Equal((ulong)ReceiptWindow.Capacity, await waiting.WaitAsync(TimeSpan.FromSeconds(10)));
     }
 
     [Fact]
-    public async Task A_message_delivered_inside_its_own_submit_keeps_its_receipt()
+    public async Task Message_delivered_before_its_submit_returns_still_gets_a_receipt()
     {
         var window = new ReceiptWindow(_table, new BatchSignal());
         var tag = await window.ReserveAsync(default);
@@ -65,11 +65,11 @@ public sealed class ReceiptTests
         _table.OnDelivered(Delivery(1), 5);
         window.OnSubmitResult(tag, new SendResult(GroupStatus.Accepted, 1));
 
-        Assert.Equal(1UL, Assert.Single(Drained(window)).Counter);
+        Assert.Equal(1UL, Assert.Single(DrainReceipts(window)).Counter);
     }
 
     [Fact]
-    public async Task Messages_far_apart_by_counter_do_not_take_each_others_place()
+    public async Task Messages_with_distant_counters_do_not_collide_in_the_receipt_table()
     {
         var (one, other) = (new ReceiptWindow(_table, new BatchSignal()), new ReceiptWindow(_table, new BatchSignal()));
         one.OnSubmitResult(await one.ReserveAsync(default), new SendResult(GroupStatus.Accepted, 1));
@@ -78,12 +78,12 @@ public sealed class ReceiptTests
         _table.OnDelivered(Delivery(1 + 4096 * 3), 2);
         _table.OnDelivered(Delivery(1), 3);
 
-        Assert.Equal(1UL, Assert.Single(Drained(one)).Counter);
-        Assert.Equal(1UL + 4096 * 3, Assert.Single(Drained(other)).Counter);
+        Assert.Equal(1UL, Assert.Single(DrainReceipts(one)).Counter);
+        Assert.Equal(1UL + 4096 * 3, Assert.Single(DrainReceipts(other)).Counter);
     }
 
     [Fact]
-    public async Task When_the_daemon_stops_everything_that_waits_is_answered_and_the_stream_ends()
+    public async Task Daemon_shutdown_fails_all_pending_receipts_and_ends_the_stream()
     {
         var window = new ReceiptWindow(_table, new BatchSignal());
         window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupStatus.Accepted, 1));
@@ -92,12 +92,12 @@ public sealed class ReceiptTests
         _table.FailAll("the daemon stopped", 9);
 
         Assert.True(await window.WaitAsync(default));
-        Assert.Equal("the daemon stopped", Assert.Single(Drained(window)).Failure);
+        Assert.Equal("the daemon stopped", Assert.Single(DrainReceipts(window)).Failure);
         Assert.False(await window.WaitAsync(default));
     }
 
     [Fact]
-    public async Task A_receipt_that_is_used_again_keeps_nothing_of_the_message_before()
+    public async Task Reused_receipt_keeps_no_fields_of_the_previous_message()
     {
         var (window, encoder) = (new ReceiptWindow(_table, new BatchSignal()), new ReceiptEncoder());
         foreach (var status in new[] { GroupStatus.Accepted, GroupStatus.TooLarge, GroupStatus.Accepted })
@@ -117,7 +117,7 @@ public sealed class ReceiptTests
     }
 
     [Fact]
-    public async Task When_the_node_leaves_a_message_is_never_ordered_or_ordered_with_an_outcome_that_is_not_known_here()
+    public async Task When_the_node_leaves_pending_messages_fail_as_not_sent_or_with_an_unknown_outcome()
     {
         var window = new ReceiptWindow(_table, new BatchSignal());
         for (var i = 0; i < 2; i++) window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupStatus.Accepted, (ulong)i + 1));
@@ -125,11 +125,11 @@ public sealed class ReceiptTests
         _table.OnNeverOrdered(2, 8);
         _table.OnNodeLeft(9);
 
-        var receipts = Drained(window);
+        var receipts = DrainReceipts(window);
         Assert.Equal([(1UL, ReceiptTable.OrderedButUndeliveredText), (2UL, ReceiptTable.NeverOrderedText)], receipts.Select(r => (r.Counter, r.Failure)));
     }
 
-    private static List<Proto.Receipt> Drained(ReceiptWindow window)
+    private static List<Proto.Receipt> DrainReceipts(ReceiptWindow window)
     {
         var encoder = new ReceiptEncoder();
         encoder.Add(window);

@@ -13,7 +13,7 @@ namespace Membership.Daemon.Tests.Telemetry;
 public sealed partial class MetricTests
 {
     // Dashboards depend on these metrics, so their names, kinds and units must not change.
-    private static readonly (string Name, MetricKind Kind, string Unit)[] Promised =
+    private static readonly (string Name, MetricKind Kind, string Unit)[] StableMetrics =
     [
         ("membership.members", MetricKind.Gauge, "{node}"),
         ("membership.view.changes", MetricKind.Counter, "{change}"),
@@ -62,26 +62,26 @@ public sealed partial class MetricTests
     ];
 
     [Fact]
-    public void Every_promised_metric_is_there_under_its_name_kind_and_unit()
+    public void Every_stable_metric_keeps_its_name_kind_and_unit()
     {
-        Assert.All(Promised, promised => Assert.Contains(MetricTable.All, metric => (metric.Name, metric.Kind, metric.Unit) == promised));
+        Assert.All(StableMetrics, expected => Assert.Contains(MetricTable.All, metric => (metric.Name, metric.Kind, metric.Unit) == expected));
         Assert.Equal(MetricTable.All.Count, MetricTable.All.Select(PrometheusText.GetPrometheusName).Distinct().Count());
         Assert.All(MetricTable.All, metric => Assert.Matches("^[a-z]+(\\.[a-z_]+)+$", metric.Name));
     }
 
     [Fact]
-    public async Task Every_value_on_the_page_stands_below_its_help_and_type()
+    public async Task Every_sample_on_the_metrics_page_follows_its_type_line()
     {
-        await using var node = await OneNode.StartAsync(nodes: 3);
+        await using var node = await TelemetryTestNode.StartAsync(nodes: 3);
 
         var (_, page) = await node.GetAsync("metrics");
 
         var described = new HashSet<string>();
         foreach (var line in page.Split('\n', StringSplitOptions.RemoveEmptyEntries))
         {
-            if (Type().Match(line) is { Success: true } type) Assert.True(described.Add(type.Groups["name"].Value), line);
+            if (TypeLineRegex().Match(line) is { Success: true } type) Assert.True(described.Add(type.Groups["name"].Value), line);
             else if (!line.StartsWith("# HELP ", StringComparison.Ordinal))
-                Assert.Contains(Suffix().Replace(Value().Match(line).Groups["name"].Value, ""), described.Select(name => Suffix().Replace(name, "")));
+                Assert.Contains(HistogramSuffixRegex().Replace(SampleLineRegex().Match(line).Groups["name"].Value, ""), described.Select(name => HistogramSuffixRegex().Replace(name, "")));
         }
         Assert.Contains("membership_packet_io_bytes_total", described);
         Assert.Contains("membership_groups", described);
@@ -93,23 +93,23 @@ public sealed partial class MetricTests
     [InlineData("a\\b", "a\\\\b")]
     [InlineData("a\nb", "a\\nb")]
     [InlineData("\"} 1\nfake{x=\"", "\\\"} 1\\nfake{x=\\\"")]
-    public void A_label_cannot_leave_its_quotes(string value, string escaped)
+    public void Label_values_are_escaped_so_they_cannot_break_out_of_their_quotes(string value, string escaped)
     {
         Assert.Equal(escaped, PrometheusText.Escape(value));
     }
 
     [Fact]
-    public async Task Messages_are_counted_and_timed_by_their_level()
+    public async Task Messages_are_counted_and_timed_by_delivery_level()
     {
-        await using var node = await OneNode.StartAsync();
+        await using var node = await TelemetryTestNode.StartAsync();
         var sink = new Sink(3);
         Assert.True(node.Host.TrySubmit(new Submission("a"u8.ToArray(), DeliveryLevel.Agreed, 0, sink, 1)));
         Assert.True(node.Host.TrySubmit(new Submission("b"u8.ToArray(), DeliveryLevel.Agreed, 0, sink, 2)));
         Assert.True(node.Host.TrySubmit(new Submission("c"u8.ToArray(), DeliveryLevel.Safe, 0, sink, 3)));
-        await sink.AllTaken.WaitAsync(TimeSpan.FromSeconds(30));
+        await sink.AllSubmitted.WaitAsync(TimeSpan.FromSeconds(30));
 
         var page = "";
-        for (var look = 0; look < 1000 && !page.Contains("delivered_total{delivery=\"safe\"} 1", StringComparison.Ordinal); look++) page = (await node.GetAsync("metrics")).Text;
+        for (var attempt = 0; attempt < 1000 && !page.Contains("delivered_total{delivery=\"safe\"} 1", StringComparison.Ordinal); attempt++) page = (await node.GetAsync("metrics")).Text;
 
         Assert.Contains("\nmembership_message_sent_total{delivery=\"agreed\"} 2\n", page, StringComparison.Ordinal);
         Assert.Contains("\nmembership_message_delivered_total{delivery=\"agreed\"} 2\n", page, StringComparison.Ordinal);
@@ -118,9 +118,9 @@ public sealed partial class MetricTests
     }
 
     [Fact]
-    public async Task The_meter_has_every_metric_and_its_histograms_the_exact_counts_and_sums()
+    public async Task Meter_exports_every_metric_and_preserves_histogram_counts_and_sums()
     {
-        await using var node = await OneNode.StartAsync();
+        await using var node = await TelemetryTestNode.StartAsync();
         var histogram = new DurationHistogram();
         foreach (var nanoseconds in (long[])[40_000, 60_000, 70_000, 3_000_000, 20_000_000_000]) histogram.Add(nanoseconds);
         Metric metric = new("test.duration", MetricKind.Histogram, "s", "For the test.", _ => [Sample.Create(histogram.Read())]);
@@ -150,7 +150,7 @@ public sealed partial class MetricTests
     }
 
     [Fact]
-    public void A_duration_falls_into_the_first_bucket_whose_edge_it_does_not_exceed()
+    public void Duration_falls_into_the_first_bucket_whose_upper_bound_it_does_not_exceed()
     {
         var histogram = new DurationHistogram();
         histogram.Add(-1);
@@ -168,22 +168,22 @@ public sealed partial class MetricTests
     }
 
     [Fact]
-    public void A_view_has_one_cause()
+    public void Each_view_change_is_counted_under_exactly_one_cause()
     {
         var self = new NodeId(1);
         var metrics = new RingMetrics(self);
-        ViewMember one = new(self, 1), two = new(new NodeId(2), 2), three = new(new NodeId(3), 3), twoAgain = new(new NodeId(2), 22);
+        ViewMember one = new(self, 1), two = new(new NodeId(2), 2), three = new(new NodeId(3), 3), twoRestarted = new(new NodeId(2), 22);
         var now = new Instant(0);
         void Install(ViewMember[] members, params ViewMember[] joined) => metrics.RecordViewInstalled(
             new View(ViewId.Regular(new RingId(self, 1, 1)), members, null, joined, []), now += TimeSpan.FromSeconds(1));
         Install([one], one);
         Install([one, two], two);
-        Install([one, twoAgain], twoAgain);
-        Install([one, twoAgain, three], three);
+        Install([one, twoRestarted], twoRestarted);
+        Install([one, twoRestarted, three], three);
         metrics.RecordNodeEvent(new Membership.Node.NodeLogEvent.Peer(three.Node, default, PeerState.Dead, PeerReason.Left), now);
-        Install([one, twoAgain]);
-        Install([one, twoAgain]);
-        Install([one, twoAgain, three, new(new NodeId(4), 4)], three, new ViewMember(new NodeId(4), 4));
+        Install([one, twoRestarted]);
+        Install([one, twoRestarted]);
+        Install([one, twoRestarted, three, new(new NodeId(4), 4)], three, new ViewMember(new NodeId(4), 4));
 
         var views = metrics.Read(now, []).Views;
 
@@ -208,7 +208,7 @@ public sealed partial class MetricTests
     }
 
     [Fact]
-    public void Groups_are_counted_and_only_those_asked_for_by_name()
+    public void All_groups_are_counted_but_only_configured_groups_are_exported_by_name()
     {
         var metrics = new RingMetrics(new NodeId(1));
         GroupMember a = new(new NodeId(1), 1, 1), b = new(new NodeId(2), 2, 1);
@@ -235,24 +235,24 @@ public sealed partial class MetricTests
     }
 
     [GeneratedRegex("^# TYPE (?<name>\\S+) (counter|gauge|histogram)$")]
-    private static partial Regex Type();
+    private static partial Regex TypeLineRegex();
 
     [GeneratedRegex("^(?<name>[a-z_]+)(\\{[^ ]*\\})? \\S+$")]
-    private static partial Regex Value();
+    private static partial Regex SampleLineRegex();
 
     [GeneratedRegex("_(bucket|sum|count)$")]
-    private static partial Regex Suffix();
+    private static partial Regex HistogramSuffixRegex();
 
     private sealed class Sink(int count) : Membership.Daemon.Ring.ISubmitSink
     {
         private readonly TaskCompletionSource _all = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        private int _left = count;
+        private int _remaining = count;
 
-        public Task AllTaken => _all.Task;
+        public Task AllSubmitted => _all.Task;
 
         public void OnSubmitResult(ulong tag, SendResult result, bool isLast)
         {
-            if (--_left == 0) _all.SetResult();
+            if (--_remaining == 0) _all.SetResult();
         }
     }
 }

@@ -7,41 +7,41 @@ namespace Membership.Daemon.Tests.Telemetry;
 /// <summary>Tests that the dashboard, alert rules and systemd units in packaging/ match the daemon that they ship with.</summary>
 public sealed partial class PackagingTests
 {
-    internal static readonly string Packaging = Path.Combine(Root(), "packaging");
+    internal static readonly string Packaging = Path.Combine(FindRepositoryRoot(), "packaging");
     internal static readonly string Rules = Path.Combine(Packaging, "prometheus", "membership.rules.yml");
     internal static readonly string[] RuleTests = Directory.GetFiles(Path.Combine(Packaging, "prometheus"), "*.test.yml");
 
     [Fact]
-    public async Task Every_metric_in_rules_and_dashboard_is_on_the_page()
+    public async Task Every_metric_used_by_the_alert_rules_and_dashboard_is_exported()
     {
-        await using var node = await OneNode.StartAsync(nodes: 2);
+        await using var node = await TelemetryTestNode.StartAsync(nodes: 2);
         node.Counters.RecordDeniedCall("membership.v1.AdminService/SetVotes", "read");
         node.CertificateTimeToExpiry = static () => TimeSpan.FromDays(20);
         node.WitnessGranted = static () => true;
-        await using var runner = await OneNode.StartAsync(ResourceMetricTests.Section);   // a quorate one-node cluster, because a node without quorum exports no resource metrics
-        await ResourceMetricTests.RunAsync(runner);
-        var there = PageName().Matches((await node.GetAsync("metrics")).Text + (await runner.GetAsync("metrics")).Text).Select(found => found.Groups["name"].Value).ToHashSet();
+        await using var runner = await TelemetryTestNode.StartAsync(ResourceMetricTests.ResourcesSection);   // a quorate one-node cluster, because a node without quorum exports no resource metrics
+        await ResourceMetricTests.SimulateResourceStartAsync(runner);
+        var exported = ExportedMetricName().Matches((await node.GetAsync("metrics")).Text + (await runner.GetAsync("metrics")).Text).Select(found => found.Groups["name"].Value).ToHashSet();
 
         var rules = AlertExpression().Matches(await File.ReadAllTextAsync(Rules)).Select(found => found.Value);
-        var asked = rules.Concat(Expressions()).SelectMany(text => MetricName().Matches(text)).Select(found => found.Value).ToHashSet();
+        var referenced = rules.Concat(ReadDashboardExpressions()).SelectMany(text => MetricName().Matches(text)).Select(found => found.Value).ToHashSet();
 
-        Assert.True(asked.Count > 20, string.Join(' ', asked));
-        Assert.Empty(asked.Except(there));
+        Assert.True(referenced.Count > 20, string.Join(' ', referenced));
+        Assert.Empty(referenced.Except(exported));
     }
 
     [Fact]
-    public async Task Every_alert_has_its_line_in_the_documentation_and_the_other_way_round()
+    public async Task Alert_rules_and_documented_alerts_match()
     {
         var rules = await File.ReadAllTextAsync(Rules);
         var alerts = AlertName().Matches(rules).Select(found => found.Groups["name"].Value).ToList();
-        var documented = Anchor().Matches(await File.ReadAllTextAsync(Path.Combine(Root(), "docs", "operating", "monitoring.md"))).Select(found => found.Groups["name"].Value);
+        var documented = Anchor().Matches(await File.ReadAllTextAsync(Path.Combine(FindRepositoryRoot(), "docs", "operating", "monitoring.md"))).Select(found => found.Groups["name"].Value);
 
         Assert.Equal(alerts, documented);
         Assert.All(alerts, alert => Assert.Contains($"docs/operating/monitoring.md#{alert.ToLowerInvariant()}\n", rules, StringComparison.Ordinal));
     }
 
     [Fact]
-    public async Task Every_alert_is_made_to_fire_by_the_test_of_the_rules()
+    public async Task Every_alert_has_a_rule_test_that_makes_it_fire()
     {
         var test = string.Concat(RuleTests.Select(File.ReadAllText));
 
@@ -50,7 +50,7 @@ public sealed partial class PackagingTests
     }
 
     [Fact]
-    public async Task The_unit_lets_the_daemon_tell_when_it_is_ready_and_feed_the_watchdog()
+    public async Task Daemon_unit_enables_readiness_notification_and_the_watchdog_and_uses_the_default_paths()
     {
         var unit = await File.ReadAllLinesAsync(Path.Combine(Packaging, "systemd", "membershipd.service"));
 
@@ -66,23 +66,23 @@ public sealed partial class PackagingTests
     }
 
     [Fact]
-    public async Task The_unit_of_the_witness_starts_it_as_the_manual_does_and_is_hardened_like_that_of_the_daemon()
+    public async Task Witness_unit_uses_the_documented_command_and_the_same_hardening_as_the_daemon_unit()
     {
         var unit = await File.ReadAllLinesAsync(Path.Combine(Packaging, "systemd", "membership-witness.service"));
         var daemon = await File.ReadAllLinesAsync(Path.Combine(Packaging, "systemd", "membershipd.service"));
-        var manual = await File.ReadAllTextAsync(Path.Combine(Root(), "docs", "operating", "two-node.md"));
+        var manual = await File.ReadAllTextAsync(Path.Combine(FindRepositoryRoot(), "docs", "operating", "two-node.md"));
 
         Assert.Contains("Type=notify", unit);
-        var words = Assert.Single(unit, line => line.StartsWith("ExecStart=", StringComparison.Ordinal))["ExecStart=/usr/sbin/".Length..];
-        Assert.Contains($"\n{words}\n", manual, StringComparison.Ordinal);
-        Assert.Equal($"membershipd --witness --config {CommandLine.DefaultWitnessConfig} --state-dir {CommandLine.DefaultWitnessStateDirectory}", words);
+        var command = Assert.Single(unit, line => line.StartsWith("ExecStart=", StringComparison.Ordinal))["ExecStart=/usr/sbin/".Length..];
+        Assert.Contains($"\n{command}\n", manual, StringComparison.Ordinal);
+        Assert.Equal($"membershipd --witness --config {CommandLine.DefaultWitnessConfig} --state-dir {CommandLine.DefaultWitnessStateDirectory}", command);
         Assert.Contains($"StateDirectory={Path.GetFileName(CommandLine.DefaultWitnessStateDirectory)}", unit);
-        Assert.Equal(Hardening(daemon), Hardening(unit));
-        Assert.NotEmpty(Hardening(unit));
+        Assert.Equal(GetHardeningSettings(daemon), GetHardeningSettings(unit));
+        Assert.NotEmpty(GetHardeningSettings(unit));
     }
 
     [Fact]
-    public async Task The_unit_of_the_keeper_lets_go_on_what_it_started_and_neither_unit_restarts_the_other()
+    public async Task Keeper_unit_leaves_resources_running_on_restart_and_neither_unit_restarts_the_other()
     {
         var unit = await File.ReadAllLinesAsync(Path.Combine(Packaging, "systemd", "membership-keeper.service"));
         var daemon = await File.ReadAllLinesAsync(Path.Combine(Packaging, "systemd", "membershipd.service"));
@@ -96,10 +96,10 @@ public sealed partial class PackagingTests
         Assert.DoesNotContain(unit.Concat(daemon), line => line.StartsWith("Requires=", StringComparison.Ordinal) || line.StartsWith("BindsTo=", StringComparison.Ordinal));
     }
 
-    private static IEnumerable<string> Hardening(string[] unit) =>
+    private static IEnumerable<string> GetHardeningSettings(string[] unit) =>
         unit.Where(line => line.Split('=')[0] is "NoNewPrivileges" or "PrivateTmp" or "LockPersonality" || line.StartsWith("Protect", StringComparison.Ordinal) || line.StartsWith("Restrict", StringComparison.Ordinal));
 
-    private static List<string> Expressions()
+    private static List<string> ReadDashboardExpressions()
     {
         using var dashboard = JsonDocument.Parse(File.ReadAllText(Path.Combine(Packaging, "grafana", "membership.json")));
         List<string> found = [];
@@ -124,15 +124,15 @@ public sealed partial class PackagingTests
         }
     }
 
-    private static string Root()
+    private static string FindRepositoryRoot()
     {
-        var at = new DirectoryInfo(AppContext.BaseDirectory);
-        while (!File.Exists(Path.Combine(at.FullName, "Membership.sln"))) at = at.Parent ?? throw new InvalidOperationException("the test directory is not inside the repository");
-        return at.FullName;
+        var directory = new DirectoryInfo(AppContext.BaseDirectory);
+        while (!File.Exists(Path.Combine(directory.FullName, "Membership.sln"))) directory = directory.Parent ?? throw new InvalidOperationException("the test directory is not inside the repository");
+        return directory.FullName;
     }
 
     [GeneratedRegex("(?m)^(?<name>[a-z_]+)[{ ]")]
-    private static partial Regex PageName();
+    private static partial Regex ExportedMetricName();
 
     [GeneratedRegex(@"(?<![{,] ?)\b(membership|process|dotnet)_[a-z_]+(?=[{\[) ]|$)|\btarget_info\b")]
     private static partial Regex MetricName();

@@ -9,16 +9,16 @@ public sealed class PromtoolFactAttribute : FactAttribute
 {
     public PromtoolFactAttribute()
     {
-        if (!Promtool.IsThere) Skip = "promtool was not found. Install the Debian package prometheus, or run ./test.sh, which unpacks it into .build/tools.";
+        if (!Promtool.IsInstalled) Skip = "promtool was not found. Install the Debian package prometheus, or run ./test.sh, which unpacks it into .build/tools.";
     }
 }
 
 /// <summary>Runs promtool.</summary>
 internal static class Promtool
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan ProcessTimeout = TimeSpan.FromSeconds(60);
 
-    public static bool IsThere { get; } = Find();
+    public static bool IsInstalled { get; } = CanRun();
 
     /// <summary>Runs promtool and returns its exit code and its combined standard output and standard error.</summary>
     public static async Task<(int Code, string Text)> RunAsync(string? input, params string[] arguments)
@@ -30,16 +30,16 @@ internal static class Promtool
         var errors = process.StandardError.ReadToEndAsync();
         await process.StandardInput.WriteAsync(input);
         process.StandardInput.Close();
-        await process.WaitForExitAsync().WaitAsync(Limit);
+        await process.WaitForExitAsync().WaitAsync(ProcessTimeout);
         return (process.ExitCode, await output + await errors);
     }
 
-    private static bool Find()
+    private static bool CanRun()
     {
         try
         {
             using var process = Process.Start(new ProcessStartInfo("promtool", "--version") { RedirectStandardOutput = true, RedirectStandardError = true });
-            return process is not null && process.WaitForExit(Limit) && process.ExitCode == 0;
+            return process is not null && process.WaitForExit(ProcessTimeout) && process.ExitCode == 0;
         }
         catch (Win32Exception)
         {

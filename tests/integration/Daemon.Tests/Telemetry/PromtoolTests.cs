@@ -6,13 +6,13 @@ using Membership.V1;
 namespace Membership.Daemon.Tests.Telemetry;
 
 /// <summary>Validates the metrics page and the alert rules with promtool.</summary>
-[Collection(AloneCollection.Name)]
+[Collection(NonParallelCollection.Name)]
 public sealed class PromtoolTests
 {
     [PromtoolFact]
-    public async Task Promtool_finds_nothing_to_complain_about_on_the_page()
+    public async Task Metrics_page_passes_promtool_check()
     {
-        await using var node = await OneNode.StartAsync("telemetry: { groups: [orders, \"a \\\"b\\\" \\\\ c\"] }\n", nodes: 3);
+        await using var node = await TelemetryTestNode.StartAsync("telemetry: { groups: [orders, \"a \\\"b\\\" \\\\ c\"] }\n", nodes: 3);
         node.Counters.RecordDeniedCall("membership.v1.AdminService/SetVotes", "read");
         node.CertificateTimeToExpiry = static () => TimeSpan.FromDays(20);
         await using var server = await GrpcServer.StartAsync(
@@ -28,7 +28,7 @@ public sealed class PromtoolTests
     }
 
     [PromtoolFact]
-    public async Task The_rules_are_valid_and_fire_when_they_should()
+    public async Task Alert_rules_are_valid_and_pass_their_promtool_tests()
     {
         var check = await Promtool.RunAsync(null, "check", "rules", PackagingTests.Rules);
         var test = await Promtool.RunAsync(null, ["test", "rules", .. PackagingTests.RuleTests]);

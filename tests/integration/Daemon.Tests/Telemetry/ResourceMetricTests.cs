@@ -7,42 +7,42 @@ namespace Membership.Daemon.Tests.Telemetry;
 /// <summary>Tests the metrics about resources.</summary>
 public sealed class ResourceMetricTests
 {
-    internal const string Section = "resources:\n  - { name: web, type: process, command: [/bin/web] }\n";
+    internal const string ResourcesSection = "resources:\n  - { name: web, type: process, command: [/bin/web] }\n";
 
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
     private static readonly Instant Start = new(0);
 
     /// <summary>Acts as the keeper of a one-node cluster: reports the resource as started once the node assigns it, and waits until it is running.</summary>
-    internal static async Task RunAsync(OneNode node)
+    internal static async Task SimulateResourceStartAsync(TelemetryTestNode node)
     {
         node.Resources.SetKeeperStatus(true);
         await node.Host.InvokeAsync(loop => loop.Node.OnKeeper(loop.Now, [], loop), CancellationToken.None);
-        var starting = await UntilAsync(node, ResourceState.Starting);
+        var starting = await WaitForStateAsync(node, ResourceState.Starting);
         await node.Host.InvokeAsync(loop => loop.Node.OnResourceStarted(loop.Now, "web", starting.StartNumber, loop), CancellationToken.None);
-        await UntilAsync(node, ResourceState.Running);
+        await WaitForStateAsync(node, ResourceState.Running);
     }
 
     /// <summary>Fetches the metrics page, with retries. On a busy host, the ring thread's first response may take longer than the page waits for it.</summary>
-    private static async Task<string> PageAsync(OneNode node)
+    private static async Task<string> GetMetricsPageAsync(TelemetryTestNode node)
     {
-        for (var left = 20; ; left--)
+        for (var retriesLeft = 20; ; retriesLeft--)
         {
             var page = (await node.GetAsync("metrics")).Text;
-            if (left == 0 || !page.StartsWith("the ring thread has not responded yet", StringComparison.Ordinal)) return page;
+            if (retriesLeft == 0 || !page.StartsWith("the ring thread has not responded yet", StringComparison.Ordinal)) return page;
         }
     }
 
     [Fact]
-    public async Task A_resource_has_its_state_owner_failures_and_the_time_with_its_owner()
+    public async Task Resource_metrics_report_state_owner_failure_count_and_owner_age()
     {
-        await using var node = await OneNode.StartAsync(Section);
-        await RunAsync(node);
-        var running = await UntilAsync(node, ResourceState.Running);
+        await using var node = await TelemetryTestNode.StartAsync(ResourcesSection);
+        await SimulateResourceStartAsync(node);
+        var running = await WaitForStateAsync(node, ResourceState.Running);
 
-        var page = await PageAsync(node);
+        var page = await GetMetricsPageAsync(node);
         await node.Host.InvokeAsync(loop => loop.Node.OnResourceEnded(loop.Now, new Operation.Ended("web", running.StartNumber, true, false, "it fell over"), loop), CancellationToken.None);
-        await UntilAsync(node, ResourceState.Starting);
-        var after = await PageAsync(node);
+        await WaitForStateAsync(node, ResourceState.Starting);
+        var after = await GetMetricsPageAsync(node);
 
         Assert.Contains("\nmembership_resource_state{resource=\"web\",state=\"running\"} 1\n", page, StringComparison.Ordinal);
         Assert.Contains("\nmembership_resource_state{resource=\"web\",state=\"blocked\"} 0\n", page, StringComparison.Ordinal);
@@ -55,18 +55,18 @@ public sealed class ResourceMetricTests
     }
 
     [Fact]
-    public async Task A_node_without_quorum_tells_of_its_keeper_only()
+    public async Task Node_without_quorum_exports_keeper_metrics_but_no_resource_metrics()
     {
-        await using var node = await OneNode.StartAsync(Section, nodes: 3);
+        await using var node = await TelemetryTestNode.StartAsync(ResourcesSection, nodes: 3);
 
-        var page = await PageAsync(node);
+        var page = await GetMetricsPageAsync(node);
 
         Assert.Contains("\nmembership_keeper_answering 0\n", page, StringComparison.Ordinal);
         Assert.DoesNotContain("membership_resource_", page, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void An_owner_is_as_old_as_the_last_move_and_unknown_where_nobody_saw_it()
+    public void Owner_age_counts_from_the_last_move_and_is_absent_if_the_daemon_did_not_see_the_move()
     {
         var metrics = new ResourceMetrics(static () => null);
         TimeSpan? Age(int seconds) => metrics.Read(Start + TimeSpan.FromSeconds(seconds)).SinceOwnerChanged.Select(owner => (TimeSpan?)owner.Since).SingleOrDefault();
@@ -95,14 +95,14 @@ public sealed class ResourceMetricTests
         return FailoverState.Unknown with { IsPrimary = true, Resources = [web] };
     }
 
-    private static async Task<ResourceStatus> UntilAsync(OneNode node, ResourceState state)
+    private static async Task<ResourceStatus> WaitForStateAsync(TelemetryTestNode node, ResourceState state)
     {
-        using var limit = new CancellationTokenSource(Limit);
+        using var timeout = new CancellationTokenSource(WaitTimeout);
         while (true)
         {
             var revision = node.Resources.States.LastRevision;
             if (node.Resources.States.Current?.State.Resources.SingleOrDefault() is { } web && web.State == state) return web;
-            await node.Resources.States.WaitAsync(revision, limit.Token);
+            await node.Resources.States.WaitAsync(revision, timeout.Token);
         }
     }
 }

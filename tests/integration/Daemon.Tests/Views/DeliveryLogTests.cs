@@ -12,14 +12,14 @@ namespace Membership.Daemon.Tests.Views;
 
 public sealed class DeliveryLogTests
 {
-    private const int SmallRing = 256 * 1024;
+    private const int SmallBufferBytes = 256 * 1024;
 
     private static readonly RingId Ring = new(new NodeId(1), 0x2a, 0x9f3c51d0_00000000);
 
     [Fact]
     public void Readers_see_events_in_order_and_only_after_they_are_published()
     {
-        var log = new DeliveryLog(SmallRing);
+        var log = new DeliveryLog(SmallBufferBytes);
         var reader = log.ReadFromNow();
         Append(log, 1, 10);
         Append(log, 2, 0);
@@ -36,9 +36,9 @@ public sealed class DeliveryLogTests
     }
 
     [Fact]
-    public void A_reader_that_keeps_up_sees_everything_while_the_ring_wraps_many_times()
+    public void Reader_that_keeps_up_sees_every_event_while_the_buffer_wraps_many_times()
     {
-        var log = new DeliveryLog(SmallRing);
+        var log = new DeliveryLog(SmallBufferBytes);
         var reader = log.ReadFromNow();
         var random = new Random(1);
         for (ulong counter = 1; counter <= 20_000;)
@@ -58,9 +58,9 @@ public sealed class DeliveryLogTests
     }
 
     [Fact]
-    public void A_reader_that_falls_behind_is_cut_and_can_resume_at_what_is_kept()
+    public void Reader_that_falls_behind_is_overrun_and_can_resume_at_the_oldest_stored_event()
     {
-        var log = new DeliveryLog(SmallRing);
+        var log = new DeliveryLog(SmallBufferBytes);
         var reader = log.ReadFromNow();
         for (ulong counter = 1; counter <= 10_000; counter++) Append(log, counter, 64);
         log.Publish();
@@ -68,17 +68,17 @@ public sealed class DeliveryLogTests
         Assert.Equal(ReadResult.Overwritten, reader.ReadNext(out _, out _));
 
         var resume = log.GetOldestResumablePosition();
-        Assert.InRange(resume, 10_000 - SmallRing / 144, 9_999);
-        var again = log.ReadAfter(resume, out _);
-        Assert.NotNull(again);
-        Assert.Equal(ReadResult.Event, again.ReadNext(out var record, out _));
+        Assert.InRange(resume, 10_000 - SmallBufferBytes / 144, 9_999);
+        var resumed = log.ReadAfter(resume, out _);
+        Assert.NotNull(resumed);
+        Assert.Equal(ReadResult.Event, resumed.ReadNext(out var record, out _));
         Assert.Equal(resume + 1, record.Position);
     }
 
     [Fact]
-    public void Every_position_that_is_kept_can_be_resumed_after_exactly()
+    public void Resuming_after_any_stored_position_returns_exactly_the_next_event()
     {
-        var log = new DeliveryLog(SmallRing);
+        var log = new DeliveryLog(SmallBufferBytes);
         for (ulong counter = 1; counter <= 5_000; counter++) Append(log, counter, 20);
         log.Publish();
 
@@ -96,9 +96,9 @@ public sealed class DeliveryLogTests
     }
 
     [Fact]
-    public void Large_payloads_are_kept_beside_the_ring_up_to_their_limit()
+    public void Large_payloads_are_stored_outside_the_buffer_up_to_their_limit()
     {
-        var log = new DeliveryLog(SmallRing);
+        var log = new DeliveryLog(SmallBufferBytes);
         var early = log.ReadFromNow();
         for (ulong counter = 1; counter <= 3; counter++) Append(log, counter, 16 * 1024 * 1024);
         log.Publish();
@@ -120,20 +120,20 @@ public sealed class DeliveryLogTests
     }
 
     [Fact]
-    public void Blocks_of_one_size_take_the_memory_of_earlier_ones_and_whoever_reads_those_is_not_misled()
+    public void Large_payload_reuses_an_evicted_block_of_the_same_size_and_readers_detect_the_reuse()
     {
         const int Block = 64 * 1024;
         const ulong Kept = DeliveryLog.LargeBytesMax / Block;
-        var log = new DeliveryLog(SmallRing);
+        var log = new DeliveryLog(SmallBufferBytes);
         var reader = log.ReadFromNow();
         for (ulong counter = 1; counter <= Kept; counter++) Append(log, counter, Block);
         log.Publish();
         Assert.Equal(ReadResult.Event, reader.ReadNext(out var first, out var copied));
-        Assert.True(log.TryGetPayload(0, first.Prefix, out var whereItLies));
+        Assert.True(log.TryGetPayload(0, first.Prefix, out var inPlace));
 
         Append(log, Kept + 1, Block);
 
-        Assert.True(whereItLies.SequenceEqual(Payload(Kept + 1, Block)));
+        Assert.True(inPlace.SequenceEqual(Payload(Kept + 1, Block)));
         Assert.False(log.IsIntact(0, first.Prefix));
         Assert.True(copied.SequenceEqual(Payload(1, Block)));
     }
@@ -141,7 +141,7 @@ public sealed class DeliveryLogTests
     [Fact]
     public async Task Concurrent_readers_never_see_a_torn_event_and_never_skip_one_silently()
     {
-        var log = new DeliveryLog(SmallRing);
+        var log = new DeliveryLog(SmallBufferBytes);
         const ulong Last = 300_000;
         var readers = Enumerable.Range(0, 3).Select(_ => ReadAllAsync(log, Last)).ToArray();
 
@@ -165,13 +165,13 @@ public sealed class DeliveryLogTests
     [Fact]
     public void Appending_small_messages_allocates_nothing()
     {
-        var log = new DeliveryLog(SmallRing);
+        var log = new DeliveryLog(SmallBufferBytes);
         var payload = new byte[64];
         var delivery = Delivery(1);
         for (var i = 0; i < 10_000; i++) log.Append(delivery, payload, 1);
         log.Publish();
 
-        var allocated = Allocations.Of(() =>
+        var allocated = Allocations.Measure(() =>
         {
             for (var i = 0; i < 10_000; i++)
             {
@@ -184,10 +184,10 @@ public sealed class DeliveryLogTests
     }
 
     [Fact]
-    public void Encoded_events_are_what_generated_code_reads()
+    public void Encoded_events_match_the_generated_protobuf_code()
     {
         var encoder = new EventEncoder(headersOnly: false);
-        var log = new DeliveryLog(SmallRing);
+        var log = new DeliveryLog(SmallBufferBytes);
         var reader = log.ReadFromNow();
         log.Append(Delivery(300), Payload(300, 5), 1_000_000_007);
         log.Append(Delivery(301) with { Sender = new NodeId(65535), Level = DeliveryLevel.Safe, Seq = new Seq(ulong.MaxValue), Service = 7 }, [], 1_000_000_008);
@@ -225,10 +225,10 @@ public sealed class DeliveryLogTests
     }
 
     [Fact]
-    public void Headers_carry_size_and_hash_in_place_of_the_payload()
+    public void Headers_only_mode_sends_size_and_hash_instead_of_the_payload()
     {
         var encoder = new EventEncoder(headersOnly: true);
-        var log = new DeliveryLog(SmallRing);
+        var log = new DeliveryLog(SmallBufferBytes);
         var reader = log.ReadFromNow();
         log.Append(Delivery(1), Payload(1, 50), 1);
         log.Publish();

@@ -28,12 +28,12 @@ namespace Membership.Daemon.Tests.Views;
 /// <summary>Tests the membership and fault services over a real Unix socket, with a one-node ring running in the test process.</summary>
 public sealed class MembershipServiceTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-services-");
     private readonly DeliveryLog _log = new();
     private readonly ViewHistory _views = new();
-    private readonly QuorumHistory _verdicts;
+    private readonly QuorumHistory _quorumHistory;
     private readonly ReceiptTable _receipts = new(16 * 1024 * 1024);
     private StateDirectory _state = null!;   // InitializeAsync sets all six null! fields
     private RingHost _host = null!;
@@ -43,38 +43,38 @@ public sealed class MembershipServiceTests : IAsyncLifetime
     private GrpcServer _server = null!;
     private GrpcChannel _channel = null!;
 
-    public MembershipServiceTests() => _verdicts = new QuorumHistory(_views);
+    public MembershipServiceTests() => _quorumHistory = new QuorumHistory(_views);
 
     private Proto.MembershipService.MembershipServiceClient Client => new(_channel);
 
     public async Task InitializeAsync()
     {
         _leaving = CancellationTokenSource.CreateLinkedTokenSource(CancellationToken.None);
-        var configuration = Configuration();
+        var configuration = CreateConfiguration();
         var self = configuration.Nodes[0];
         _state = StateDirectory.Open(Path.Combine(_directory.FullName, "state"), acceptNewIdentity: false);
-        var boot = new IncarnationId(1, 0xabcdef);
+        var incarnation = new IncarnationId(1, 0xabcdef);
         var states = new NodeStateTracker(self.Id);
-        var observer = new RingObserver(self.Id, boot.Short, new RingRecords(_log, _views, _verdicts, new PendingChanges(), new GroupEventRouter(self.Id, new GroupLog()), _receipts, states), _ => { });
+        var observer = new RingObserver(self.Id, incarnation.Short, new RingRecords(_log, _views, _quorumHistory, new PendingChanges(), new GroupEventRouter(self.Id, new GroupLog()), _receipts, states), _ => { });
         ClusterKey[] keys = [new(1, true, SHA256.HashData("k"u8))];
-        var start = new NodeStartOptions(configuration.LinkOptions(self.Id, keys), configuration.TotemOptions(self.Id), configuration.QuorumOptions(self.Id), null, ClusterConfiguration.GroupOptions(self.Id), boot, _state.RingSequence, _state.RingSequence, 1);
+        var start = new NodeStartOptions(configuration.LinkOptions(self.Id, keys), configuration.TotemOptions(self.Id), configuration.QuorumOptions(self.Id), null, ClusterConfiguration.GroupOptions(self.Id), incarnation, _state.RingSequence, _state.RingSequence, 1);
         _host = RingHost.Start(new RingHostOptions { Peers = [.. configuration.Nodes.Select(n => new RingPeer(n.Id, n.Links))], Self = self.Id }, start, new AesGcmSuite(), observer, _state);
 
         var current = new CurrentConfiguration(configuration);
         var protoViews = new ProtoViews(current);
         var protoQuorum = new ProtoQuorum(current, protoViews);
-        var report = new StatusResponseBuilder(new DaemonIdentity(current, self, boot, AllowFaultInjection: false), protoViews, protoQuorum);
+        var report = new StatusResponseBuilder(new DaemonIdentity(current, self, incarnation, AllowFaultInjection: false), protoViews, protoQuorum);
         var status = new RingSnapshotSource<RingSnapshot>(cancel => _host.QueryAsync(ring => RingSnapshot.Capture(ring, states, observer.Metrics, configuration), cancel), TimeProvider.System);
         var problems = new ProblemMonitor(_host, new ProblemRegistry(self.Id, TimeProvider.System), async cancel =>
         {
             var (ring, isFresh) = await status.GetAsync(cancel);
-            return new ProblemFacts(configuration, self, ring, isFresh, _verdicts.Current?.State, null, ProcessSample.Capture(new DaemonCounters(TimeProvider.System), configuration.KeyFile, _directory.FullName), protoQuorum);
+            return new ProblemFacts(configuration, self, ring, isFresh, _quorumHistory.Current?.State, null, ProcessSample.Capture(new DaemonCounters(TimeProvider.System), configuration.KeyFile, _directory.FullName), protoQuorum);
         }, TimeProvider.System);
-        _api = new MembershipApi(_host, _log, _views, _verdicts, _receipts, problems.GetStatusAsync, report, protoViews, configuration.Ring.MessageBytesMax, boot.Short, new SlowClientLog(NullLogger.Instance, TimeProvider.System), _leaving.Token);
+        _api = new MembershipApi(_host, _log, _views, _quorumHistory, _receipts, problems.GetStatusAsync, report, protoViews, configuration.Ring.MessageBytesMax, incarnation.Short, new SlowClientLog(NullLogger.Instance, TimeProvider.System), _leaving.Token);
         var socket = Path.Combine(_directory.FullName, "api.sock");
         var settings = new GrpcServerSettings { SocketPath = socket, Options = new GrpcServerOptions { MaxReceiveBytes = 64 * 1024 * 1024 } };
         _server = await GrpcServer.StartAsync(
-            settings with { LoggerFactory = DefectLog.Create(_errors) },
+            settings with { LoggerFactory = UnexpectedErrorLogger.Create(_errors) },
             map =>
             {
                 map.MapGrpcService(_api);
@@ -82,8 +82,8 @@ public sealed class MembershipServiceTests : IAsyncLifetime
             },
             CancellationToken.None);
         _channel = UnixChannel.Open(socket, maxReceiveBytes: 64 * 1024 * 1024);
-        await _views.WaitAsync(0, CancellationToken.None).AsTask().WaitAsync(Limit);
-        await _verdicts.UntilAsync(() => _verdicts.Current is { State.IsQuorate: true }, Limit);
+        await _views.WaitAsync(0, CancellationToken.None).AsTask().WaitAsync(WaitTimeout);
+        await _quorumHistory.WaitUntilAsync(() => _quorumHistory.Current is { State.IsQuorate: true }, WaitTimeout);
     }
 
     public async Task DisposeAsync()
@@ -94,26 +94,26 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         _state.Dispose();
         _leaving.Dispose();
         _directory.Delete(true);
-        await DefectLog.InspectExitAsync(_host, _errors);
+        await UnexpectedErrorLogger.InspectExitAsync(_host, _errors);
         _errors.ThrowIfAny();
     }
 
     [Fact]
-    public async Task A_message_is_received_by_subscribers_after_the_current_view_and_its_receipt_names_its_place()
+    public async Task Subscriber_gets_the_current_view_and_then_messages_at_the_positions_in_their_receipts()
     {
         using var events = Client.Subscribe(new Proto.SubscribeRequest());
-        var received = new Received(events);
-        var view = await received.NextAsync();
+        var reader = new EventReader(events);
+        var view = await reader.NextAsync();
         using var sending = Client.Multicast();
         await sending.RequestStream.WriteAsync(new Proto.MulticastRequest { Payloads = { ByteString.CopyFromUtf8("one"), ByteString.CopyFromUtf8("two") }, Level = Proto.DeliveryLevel.Safe });
         await sending.RequestStream.CompleteAsync();
-        var receipts = await AllAsync(sending.ResponseStream);
+        var receipts = await ReadAllReceiptsAsync(sending.ResponseStream);
 
         Assert.Equal([1U], view.View.Members.Select(m => m.Node));
         Assert.Equal(["", ""], receipts.Select(r => r.Failure));
         foreach (var (text, receipt) in new[] { "one", "two" }.Zip(receipts))
         {
-            var message = (await received.NextAsync()).Message;
+            var message = (await reader.NextAsync()).Message;
             Assert.Equal((text, receipt.Counter, receipt.Seq, receipt.Index), (message.Payload.ToStringUtf8(), message.Counter, message.Seq, message.Index));
         }
         Assert.Equal(view.View.Id, receipts[0].RingId);
@@ -123,33 +123,33 @@ public sealed class MembershipServiceTests : IAsyncLifetime
     public async Task A_subscriber_resumes_after_a_position_without_gap_or_repeat()
     {
         using var all = Client.Subscribe(new Proto.SubscribeRequest());
-        var received = new Received(all);
-        await received.NextAsync();
+        var reader = new EventReader(all);
+        await reader.NextAsync();
         await SendAsync(50);
         var events = new List<Proto.RingEvent>();
-        while (events.Count < 50) events.Add(await received.NextAsync());
+        while (events.Count < 50) events.Add(await reader.NextAsync());
 
         using var resumed = Client.Subscribe(new Proto.SubscribeRequest { AfterPosition = events[19].Position });
-        var again = new Received(resumed);
+        var again = new EventReader(resumed);
 
         for (var i = 20; i < 50; i++) Assert.Equal((events[i].Position, events[i].Message.Counter), (await again.NextAsync()) is var e ? (e.Position, e.Message.Counter) : default);
     }
 
     [Fact]
-    public async Task A_message_above_the_limit_fails_for_certain_and_the_next_one_goes_through()
+    public async Task Oversized_message_fails_and_the_next_one_is_delivered()
     {
         using var sending = Client.Multicast();
         await sending.RequestStream.WriteAsync(new Proto.MulticastRequest { Payloads = { ByteString.CopyFrom(new byte[16 * 1024 * 1024 + 1]), ByteString.CopyFromUtf8("small") } });
         await sending.RequestStream.CompleteAsync();
 
-        var receipts = await AllAsync(sending.ResponseStream);
+        var receipts = await ReadAllReceiptsAsync(sending.ResponseStream);
 
         Assert.Contains("16777216 bytes", receipts[0].Failure, StringComparison.Ordinal);
         Assert.Equal("", receipts[1].Failure);
     }
 
     [Fact]
-    public async Task Positions_and_revisions_that_are_not_there_are_out_of_range_with_what_is()
+    public async Task Future_position_or_revision_fails_as_out_of_range_and_reports_the_last_position()
     {
         using var ahead = Client.Subscribe(new Proto.SubscribeRequest { AfterPosition = 1_000_000 });
         using var later = Client.WatchViews(new Proto.WatchViewsRequest { AfterRevision = 99 });
@@ -163,14 +163,14 @@ public sealed class MembershipServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_position_of_another_boot_is_a_cut_that_says_to_begin_with_the_current_view()
+    public async Task Resuming_from_another_incarnation_ends_with_a_notice_to_start_from_the_current_view()
     {
         await SendAsync(3);
         using var resumed = Client.Subscribe(new Proto.SubscribeRequest { AfterPosition = 1_000_000, Boot = "00000000deadbeef" });
 
-        Assert.True(await resumed.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Limit));
+        Assert.True(await resumed.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout));
         var first = resumed.ResponseStream.Current;
-        Assert.False(await resumed.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Limit));
+        Assert.False(await resumed.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout));
 
         Assert.Equal("0000000000abcdef", first.Boot);   // the client can see that this is another incarnation of the daemon
         var cut = Assert.Single(first.Events).Cut;
@@ -178,17 +178,17 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         Assert.Contains("the daemon was restarted", cut.Reason, StringComparison.Ordinal);
         Assert.Contains("Start again from the current view", cut.Reason, StringComparison.Ordinal);
         Assert.Equal(0, _api.Clients.DisconnectedAsSlow);   // a restart does not count as a slow-client disconnect
-        using var anew = Client.Subscribe(new Proto.SubscribeRequest { AfterPosition = cut.Resume });
-        Assert.NotNull((await new Received(anew).NextAsync()).View);
+        using var restarted = Client.Subscribe(new Proto.SubscribeRequest { AfterPosition = cut.Resume });
+        Assert.NotNull((await new EventReader(restarted).NextAsync()).View);
     }
 
     [Fact]
-    public async Task A_position_whose_successors_are_overwritten_is_out_of_range_with_the_oldest_there_is()
+    public async Task Overwritten_position_fails_as_out_of_range_and_reports_the_oldest_position()
     {
         while (_log.GetOldestResumablePosition() < 2) await SendAsync(Enumerable.Repeat(ByteString.CopyFrom(new byte[65536]), 32));
         using var gone = Client.Subscribe(new Proto.SubscribeRequest { AfterPosition = 1 });
 
-        var refused = await Assert.ThrowsAsync<RpcException>(() => gone.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Limit));
+        var refused = await Assert.ThrowsAsync<RpcException>(() => gone.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout));
 
         Assert.Equal((StatusCode.OutOfRange, "POSITION_GONE"), (refused.StatusCode, RichError.From(refused)?.Reason));
         Assert.Equal(_log.GetOldestResumablePosition().ToString(System.Globalization.CultureInfo.InvariantCulture), RichError.From(refused)?.Metadata["oldest_position"]);
@@ -206,17 +206,17 @@ public sealed class MembershipServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Views_are_watched_from_the_current_one()
+    public async Task WatchViews_starts_with_the_current_view()
     {
         using var watch = Client.WatchViews(new Proto.WatchViewsRequest());
 
-        Assert.True(await watch.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Limit));
+        Assert.True(await watch.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout));
 
         Assert.Equal(_views.LastRevision, watch.ResponseStream.Current.View.Revision);
     }
 
     [Fact]
-    public async Task Faults_are_not_implemented_without_the_switch()
+    public async Task Fault_service_returns_unimplemented_unless_fault_injection_is_enabled()
     {
         var faults = new Proto.FaultService.FaultServiceClient(_channel);
 
@@ -230,42 +230,42 @@ public sealed class MembershipServiceTests : IAsyncLifetime
     public async Task Streams_end_with_unavailable_when_the_node_has_left()
     {
         using var events = Client.Subscribe(new Proto.SubscribeRequest());
-        var received = new Received(events);
-        await received.NextAsync();
+        var reader = new EventReader(events);
+        await reader.NextAsync();
 
         _host.Leave();
-        await _host.Completion.WaitAsync(Limit);
+        await _host.Completion.WaitAsync(WaitTimeout);
 
         RpcException? ended = null;
-        while (ended is null) ended = await received.EndAsync();
+        while (ended is null) ended = await reader.ReadOrGetErrorAsync();
         Assert.Equal(StatusCode.Unavailable, ended.StatusCode);
     }
 
     [Fact]
-    public async Task When_the_node_leaves_every_taken_message_has_its_receipt_before_the_call_ends_with_unavailable()
+    public async Task When_the_node_leaves_every_accepted_message_gets_a_receipt_before_the_call_fails()
     {
         const int Messages = 4000;   // enough receipts for several responses, which are read only after the node has left
         var request = new Proto.MulticastRequest();
         for (var i = 0; i < Messages; i++) request.Payloads.Add(ByteString.CopyFromUtf8($"m{i}"));
         using var sending = Client.Multicast();
         await sending.RequestStream.WriteAsync(request);
-        Assert.True(await sending.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Limit));
+        Assert.True(await sending.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout));
         List<Proto.Receipt> receipts = [.. sending.ResponseStream.Current.Receipts];
 
         await _leaving.CancelAsync();
         _host.Leave();
-        await _host.Completion.WaitAsync(Limit);
+        await _host.Completion.WaitAsync(WaitTimeout);
         var ended = _api.DrainMulticastsAsync();
         var late = await Assert.ThrowsAsync<RpcException>(async () =>
         {
             using var another = Client.Multicast();
-            await another.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Limit);
+            await another.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout);
         });
         var end = await Assert.ThrowsAsync<RpcException>(async () =>
         {
-            while (await sending.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Limit)) receipts.AddRange(sending.ResponseStream.Current.Receipts);
+            while (await sending.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout)) receipts.AddRange(sending.ResponseStream.Current.Receipts);
         });
-        await ended.WaitAsync(Limit);
+        await ended.WaitAsync(WaitTimeout);
 
         Assert.Equal(Messages, receipts.Count);
         Assert.All(receipts, receipt => Assert.True(receipt.Failure.Length == 0 || receipt.Failure.StartsWith("not sent: this node ", StringComparison.Ordinal), receipt.Failure));
@@ -276,19 +276,19 @@ public sealed class MembershipServiceTests : IAsyncLifetime
     [Theory]
     [InlineData(1, ReceiptWindow.QueuedBytesMax)]
     [InlineData(12, Mailbox.SubmitBytesMax)]
-    public async Task While_the_ring_stands_still_senders_of_large_messages_wait_at_the_limit_and_go_on_afterwards(int senders, long limit)
+    public async Task Senders_wait_at_the_byte_limit_while_the_ring_thread_is_blocked_and_then_continue(int senders, long limit)
     {
         const int Messages = 10;
-        using var goOn = new ManualResetEventSlim();
-        var stands = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var standing = _host.InvokeAsync(
+        using var release = new ManualResetEventSlim();
+        var blocked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var blockingCall = _host.InvokeAsync(
             _ =>
             {
-                stands.SetResult();
-                return goOn.Wait(Limit);
+                blocked.SetResult();
+                return release.Wait(WaitTimeout);
             },
             CancellationToken.None);
-        await stands.Task.WaitAsync(Limit);
+        await blocked.Task.WaitAsync(WaitTimeout);
 
         var large = new Proto.MulticastRequest { Payloads = { ByteString.CopyFrom(new byte[1024 * 1024]) } };
         var sending = Enumerable.Range(0, senders).Select(_ => new Sender(Enumerable.Repeat(large, Messages))).ToList();
@@ -296,9 +296,9 @@ public sealed class MembershipServiceTests : IAsyncLifetime
 
         Assert.Equal(limit, _host.QueuedBytes);
         Assert.All(calls, call => Assert.False(call.IsCompleted));
-        goOn.Set();
-        Assert.True(await standing.WaitAsync(Limit));
-        await Task.WhenAll(calls).WaitAsync(Limit);
+        release.Set();
+        Assert.True(await blockingCall.WaitAsync(WaitTimeout));
+        await Task.WhenAll(calls).WaitAsync(WaitTimeout);
         Assert.All(sending, sender => Assert.Equal(Enumerable.Repeat("", Messages), sender.Receipts.Select(receipt => receipt.Failure)));
     }
 
@@ -309,17 +309,17 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         using var sending = Client.Multicast();
         foreach (var payload in payloads) await sending.RequestStream.WriteAsync(new Proto.MulticastRequest { Payloads = { payload } });
         await sending.RequestStream.CompleteAsync();
-        Assert.All(await AllAsync(sending.ResponseStream), receipt => Assert.Equal("", receipt.Failure));
+        Assert.All(await ReadAllReceiptsAsync(sending.ResponseStream), receipt => Assert.Equal("", receipt.Failure));
     }
 
-    private static async Task<List<Proto.Receipt>> AllAsync(IAsyncStreamReader<Proto.MulticastResponse> responses)
+    private static async Task<List<Proto.Receipt>> ReadAllReceiptsAsync(IAsyncStreamReader<Proto.MulticastResponse> responses)
     {
         List<Proto.Receipt> receipts = [];
-        while (await responses.MoveNext(CancellationToken.None).WaitAsync(Limit)) receipts.AddRange(responses.Current.Receipts);
+        while (await responses.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout)) receipts.AddRange(responses.Current.Receipts);
         return receipts;
     }
 
-    private static ClusterConfiguration Configuration()
+    private static ClusterConfiguration CreateConfiguration()
     {
         using var free = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         free.Bind(new IPEndPoint(IPAddress.Loopback, 0));
@@ -335,7 +335,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
 
         public List<Proto.Receipt> Receipts { get; } = [];
 
-        public ServerCallContext Context { get; } = new NoContext();
+        public ServerCallContext Context { get; } = new StubServerCallContext();
 
         public WriteOptions? WriteOptions { get; set; }
 
@@ -353,7 +353,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
     }
 
     /// <summary>Reads the events of a Subscribe stream one at a time.</summary>
-    private sealed class Received(AsyncServerStreamingCall<Proto.SubscribeResponse> call)
+    private sealed class EventReader(AsyncServerStreamingCall<Proto.SubscribeResponse> call)
     {
         private readonly Queue<Proto.RingEvent> _events = new();
 
@@ -361,18 +361,18 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         {
             while (_events.Count == 0)
             {
-                Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Limit), "the stream ended");
-                foreach (var happened in call.ResponseStream.Current.Events) _events.Enqueue(happened);
+                Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout), "the stream ended");
+                foreach (var ringEvent in call.ResponseStream.Current.Events) _events.Enqueue(ringEvent);
             }
             return _events.Dequeue();
         }
 
         /// <summary>Reads one response. Returns the exception that ended the stream, or null if the stream is still open.</summary>
-        public async Task<RpcException?> EndAsync()
+        public async Task<RpcException?> ReadOrGetErrorAsync()
         {
             try
             {
-                Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Limit), "the stream ended without a status");
+                Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout), "the stream ended without a status");
                 return null;
             }
             catch (RpcException ended)

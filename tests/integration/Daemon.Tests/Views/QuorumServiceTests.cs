@@ -9,21 +9,21 @@ namespace Membership.Daemon.Tests.Views;
 public sealed class QuorumServiceTests
 {
     [Fact]
-    public async Task The_verdict_names_who_is_missing_and_its_view_belongs_to_it()
+    public async Task Quorum_state_names_the_missing_nodes_and_includes_the_matching_view()
     {
         await using var daemons = await TestDaemons.StartAsync(3);
         using var channel = daemons[0].Connect();
         var client = new Proto.QuorumService.QuorumServiceClient(channel);
         using var watch = client.WatchQuorum(new Proto.WatchQuorumRequest());
-        var whole = await UntilAsync(watch, quorum => quorum is { Quorate: true, Votes: 3 });
+        var allPresent = await ReadUntilAsync(watch, quorum => quorum is { Quorate: true, Votes: 3 });
 
         await daemons[2].Host.DisposeAsync();
-        var two = await UntilAsync(watch, quorum => quorum is { Quorate: true, Votes: 2 });
+        var two = await ReadUntilAsync(watch, quorum => quorum is { Quorate: true, Votes: 2 });
         await daemons[1].Host.DisposeAsync();
-        var one = await UntilAsync(watch, quorum => !quorum.Quorate && quorum.View.Members.Count == 1 && !quorum.Synchronizing);
+        var one = await ReadUntilAsync(watch, quorum => !quorum.Quorate && quorum.View.Members.Count == 1 && !quorum.Synchronizing);
         var now = (await client.GetQuorumAsync(new Proto.GetQuorumRequest())).Quorum;
 
-        Assert.Equal((2UL, 3UL, "majority"), (whole.VotesNeeded, whole.VotesExpected, whole.Mode));
+        Assert.Equal((2UL, 3UL, "majority"), (allPresent.VotesNeeded, allPresent.VotesExpected, allPresent.Mode));
         Assert.Contains("node n3 is missing", two.Reason, StringComparison.Ordinal);
         Assert.Contains("nodes n2 and n3 are missing", one.Reason, StringComparison.Ordinal);
         Assert.Equal([(1U, "n1", true), (2U, "n2", false), (3U, "n3", false)], one.Members.Select(m => (m.Node, m.Name, m.Present)));
@@ -32,20 +32,20 @@ public sealed class QuorumServiceTests
     }
 
     [Fact]
-    public async Task The_times_of_a_primary_view_are_renewed_in_each_answer_and_without_quorum_there_are_none()
+    public async Task Lease_times_are_refreshed_in_each_response_and_are_zero_without_quorum()
     {
         await using var daemons = await TestDaemons.StartAsync(2);
         using var channel = daemons[0].Connect();
         var client = new Proto.QuorumService.QuorumServiceClient(channel);
         using var watch = client.WatchQuorum(new Proto.WatchQuorumRequest());
-        var record = await UntilAsync(watch, quorum => quorum is { Quorate: true, Votes: 2, Rules: > 0 });   // a cluster's first view starts with the oldest protocol version
+        var record = await ReadUntilAsync(watch, quorum => quorum is { Quorate: true, Votes: 2, Rules: > 0 });   // a cluster's first view starts with the oldest protocol version
 
         var first = (await client.GetQuorumAsync(new Proto.GetQuorumRequest())).Quorum;
         var last = first;
         while (last.ExclusiveInMs > 0 || last.QuorateUntilNs <= first.QuorateUntilNs) last = (await client.GetQuorumAsync(new Proto.GetQuorumRequest())).Quorum;
         var now = Stopwatch.GetTimestamp();
         await daemons[1].Host.DisposeAsync();
-        var alone = await UntilAsync(watch, quorum => !quorum.Quorate && !quorum.Synchronizing);
+        var alone = await ReadUntilAsync(watch, quorum => !quorum.Quorate && !quorum.Synchronizing);
 
         Assert.Equal(record.ExclusiveFromNs, last.ExclusiveFromNs);
         Assert.True(record.ExclusiveFromNs > record.TNs);
@@ -56,7 +56,7 @@ public sealed class QuorumServiceTests
     }
 
     [Fact]
-    public async Task Verdicts_come_without_gap_or_repeat_and_a_watch_resumes_where_it_was()
+    public async Task Quorum_states_arrive_without_gaps_or_duplicates_and_a_watch_can_resume()
     {
         await using var daemons = await TestDaemons.StartAsync(2);
         using var channel = daemons[0].Connect();
@@ -84,7 +84,7 @@ public sealed class QuorumServiceTests
     }
 
     [Fact]
-    public async Task A_revision_that_was_never_counted_is_out_of_range_with_the_last_one()
+    public async Task Future_revision_fails_as_out_of_range_and_reports_the_last_revision()
     {
         await using var daemons = await TestDaemons.StartAsync(1);
         using var channel = daemons[0].Connect();
@@ -102,7 +102,7 @@ public sealed class QuorumServiceTests
         return watch.ResponseStream.Current;
     }
 
-    private static async Task<Proto.Quorum> UntilAsync(AsyncServerStreamingCall<Proto.WatchQuorumResponse> watch, Func<Proto.Quorum, bool> condition)
+    private static async Task<Proto.Quorum> ReadUntilAsync(AsyncServerStreamingCall<Proto.WatchQuorumResponse> watch, Func<Proto.Quorum, bool> condition)
     {
         while (true)
         {

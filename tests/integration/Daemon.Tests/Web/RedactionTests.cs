@@ -23,7 +23,7 @@ public sealed class RedactionTests
     [InlineData("witness")]
     [InlineData("file-mistake")]
     [InlineData("kind-of-a-newer-version")]
-    public void A_problem_that_may_quote_something_shows_only_its_subject(string kind)
+    public void Problem_that_may_contain_sensitive_text_is_redacted(string kind)
     {
         var problem = new Problem { Id = $"{kind}:n1", About = "n1", Text = Secret, Next = Secret, Command = Secret, On = Secret };
 
@@ -47,15 +47,15 @@ public sealed class RedactionTests
     [InlineData("files", Secret, "")]
     [InlineData("lock", Secret, "")]
     [InlineData("kind-of-a-newer-version", Secret, "")]
-    public void History_has_no_reasons_and_only_the_texts_of_public_kinds(string kind, string text, string reason)
+    public void History_reasons_and_texts_of_non_public_event_kinds_are_redacted(string kind, string text, string reason)
     {
-        var happened = new HistoryEvent { Kind = kind, Text = text, Reason = reason, About = { "db" } };
+        var historyEvent = new HistoryEvent { Kind = kind, Text = text, Reason = reason, About = { "db" } };
 
-        AssertShownOnlyWithReasons(json => json.SerializeHistory(new GetHistoryResponse { Events = { happened } }));
+        AssertShownOnlyWithReasons(json => json.SerializeHistory(new GetHistoryResponse { Events = { historyEvent } }));
     }
 
     [Fact]
-    public void A_what_if_answer_has_neither_notes_nor_reasons()
+    public void Notes_and_reasons_of_a_what_if_response_are_redacted()
     {
         AssertShownOnlyWithReasons(static json => json.SerializeSimulation(new SimulateResponse { Notes = { Secret } }));
         AssertShownOnlyWithReasons(static json => json.SerializeSimulation(new SimulateResponse { Changes = { new SupposedChange { Reason = Secret } } }));
@@ -69,7 +69,7 @@ public sealed class RedactionTests
     [InlineData("reasons", "evil.example", "[-] services: failed (")]
     public async Task Health_details_follow_page_shows_and_the_host_name(string shows, string host, string expected)
     {
-        await using var node = await OneNode.StartAsync($"api: {{ page_shows: {shows}, page_hosts: [cluster.example] }}\n");
+        await using var node = await TelemetryTestNode.StartAsync($"api: {{ page_shows: {shows}, page_hosts: [cluster.example] }}\n");
         var down = new Problem { Id = "resource-down:db", About = "db", Text = Secret, ToldBy = { 1 } };
         node.GetProblems = _ => Task.FromResult<IReadOnlyList<Problem>>([down]);
         node.Page.DefaultRequestHeaders.Host = host;
@@ -82,9 +82,9 @@ public sealed class RedactionTests
     }
 
     [Fact]
-    public async Task Metrics_and_probes_quote_no_problem_and_work_under_any_host_name()
+    public async Task Metrics_and_health_endpoints_contain_no_problem_text_and_accept_any_host_name()
     {
-        await using var node = await OneNode.StartAsync("api: { page_shows: reasons }\n");
+        await using var node = await TelemetryTestNode.StartAsync("api: { page_shows: reasons }\n");
         node.GetProblems = static _ => Task.FromResult<IReadOnlyList<Problem>>(
             [.. ProblemKind.All.Select(static kind => new Problem { Id = $"{kind.Name}:n1", About = "n1", Text = Secret })]);
         node.Page.DefaultRequestHeaders.Host = "scraper.example";

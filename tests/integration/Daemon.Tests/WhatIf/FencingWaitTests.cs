@@ -9,40 +9,40 @@ namespace Membership.Daemon.Tests.WhatIf;
 /// <summary>Tests that the downtime predicted by <c>mbr whatif</c> includes every known wait for fencing.</summary>
 public sealed class FencingWaitTests
 {
-    private static readonly ClusterConfiguration Plain = new Scene(2).Facts.Configuration;
+    private static readonly ClusterConfiguration WithoutFencing = new ProblemScenario(2).Facts.Configuration;
 
-    private static readonly ClusterConfiguration Pair = Plain with
+    private static readonly ClusterConfiguration TwoNodesWithFencing = WithoutFencing with
     {
-        Fencing = Plain.Fencing with { Delay = TimeSpan.FromSeconds(30) },
-        Nodes = [.. Plain.Nodes.Select(static node => node with { Fence = [[Device]] })],
+        Fencing = WithoutFencing.Fencing with { Delay = TimeSpan.FromSeconds(30) },
+        Nodes = [.. WithoutFencing.Nodes.Select(static node => node with { Fence = [[Device]] })],
     };
 
     private static readonly FencingForecast ByDevice = new(new NodeId(1), ["db"]) { Executor = new NodeId(2) };
-    private static readonly TimeSpan Expiry = FencingWait.LeaseExpiry(Pair);
+    private static readonly TimeSpan Expiry = FencingWait.LeaseExpiry(TwoNodesWithFencing);
 
     private static FenceDevice Device => new("fence_apc", new Dictionary<string, string>(), null, TimeSpan.FromSeconds(10), false);
 
     [Fact]
-    public void A_partitioned_pair_waits_for_the_turn_of_the_survivor()
+    public void Partitioned_two_node_cluster_waits_for_the_survivors_fencing_delay()
     {
-        var wait = FencingWait.Estimate(ByDevice with { Turn = 1 }, Pair, hasPower: true);
+        var wait = FencingWait.Estimate(ByDevice with { Turn = 1 }, TwoNodesWithFencing, hasPower: true);
 
         Assert.Equal((TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(40)), (wait.Shortest, wait.Longest));
         Assert.Contains("n2 waits 30s for its turn (fencing.delay)", wait.Note, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void After_a_power_loss_the_turn_matters_only_if_the_device_still_reports_on()
+    public void After_a_power_loss_the_fencing_delay_applies_only_if_the_device_still_reports_on()
     {
-        var wait = FencingWait.Estimate(ByDevice with { Turn = 2 }, Pair, hasPower: false);
+        var wait = FencingWait.Estimate(ByDevice with { Turn = 2 }, TwoNodesWithFencing, hasPower: false);
 
         Assert.Equal((Expiry, TimeSpan.FromSeconds(70)), (wait.Shortest, wait.Longest));
     }
 
     [Fact]
-    public void A_majority_waits_for_the_lease_and_the_device()
+    public void Majority_waits_for_lease_expiry_and_the_fence_device()
     {
-        var wait = FencingWait.Estimate(ByDevice, Pair, hasPower: true);
+        var wait = FencingWait.Estimate(ByDevice, TwoNodesWithFencing, hasPower: true);
 
         Assert.Equal((Expiry, Expiry + TimeSpan.FromSeconds(20)), (wait.Shortest, wait.Longest));
         Assert.Contains("must be fenced first: n2 powers it off", wait.Note, StringComparison.Ordinal);
@@ -51,7 +51,7 @@ public sealed class FencingWaitTests
     [Fact]
     public void Without_a_device_the_watchdog_time_is_part_of_the_downtime()
     {
-        var wait = FencingWait.Estimate(ByDevice with { Executor = null, WatchdogWait = TimeSpan.FromSeconds(24) }, Pair, hasPower: false);
+        var wait = FencingWait.Estimate(ByDevice with { Executor = null, WatchdogWait = TimeSpan.FromSeconds(24) }, TwoNodesWithFencing, hasPower: false);
 
         Assert.Equal((Expiry + TimeSpan.FromSeconds(24), Expiry + TimeSpan.FromSeconds(24)), (wait.Shortest, wait.Longest));
     }

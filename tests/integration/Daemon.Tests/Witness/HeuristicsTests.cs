@@ -6,136 +6,136 @@ using Membership.Daemon.Witness.Client;
 namespace Membership.Daemon.Tests.Witness;
 
 /// <summary>Tests the witness heuristics, the health check commands that rate a node for the witness's votes. Runs real programs and checks exit codes, timeouts and child processes.</summary>
-[Collection(AloneCollection.Name)]
+[Collection(NonParallelCollection.Name)]
 public sealed class HeuristicsTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(30);
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-heuristics-");
 
     public void Dispose() => _directory.Delete(true);
 
     [Fact]
-    public async Task All_commands_that_end_with_zero_are_well()
+    public async Task Heuristics_pass_when_all_commands_exit_with_zero()
     {
-        Assert.Null(await RunAsync(Patience, ["/bin/true"], ["/bin/sh", "-c", "exit 0"]));
-        Assert.Null(await RunAsync(Patience));
+        Assert.Null(await RunAsync(TestTimeout, ["/bin/true"], ["/bin/sh", "-c", "exit 0"]));
+        Assert.Null(await RunAsync(TestTimeout));
     }
 
     [Theory]
     [InlineData("exit 3", "exited with code 3")]
     [InlineData("kill -9 $$", "exited with code 137")]
-    public async Task The_first_command_that_does_not_is_named_with_its_exit_code(string script, string outcome)
+    public async Task First_failing_command_is_reported_with_its_exit_code(string script, string outcome)
     {
-        var failed = await RunAsync(Patience, ["/bin/true"], ["/bin/sh", "-c", script], ["/bin/false"]);
+        var failed = await RunAsync(TestTimeout, ["/bin/true"], ["/bin/sh", "-c", script], ["/bin/false"]);
 
         Assert.Equal(($"/bin/sh -c {script}", outcome), failed);
     }
 
     [Fact]
-    public async Task A_program_that_is_not_there_or_may_not_be_run_is_told_and_not_thrown()
+    public async Task Missing_or_non_executable_program_is_reported_as_a_failure_without_throwing()
     {
         var file = Path.Combine(_directory.FullName, "plain");
         await File.WriteAllTextAsync(file, "no program");
 
-        var missing = await RunAsync(Patience, ["/no/such/program"]);
-        var plain = await RunAsync(Patience, [file]);
+        var missing = await RunAsync(TestTimeout, ["/no/such/program"]);
+        var plain = await RunAsync(TestTimeout, [file]);
 
         Assert.StartsWith("cannot be started: ", missing?.Outcome, StringComparison.Ordinal);
         Assert.StartsWith("cannot be started: ", plain?.Outcome, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_command_that_does_not_end_in_time_is_killed_with_its_children_while_the_others_run()
+    public async Task Command_that_times_out_is_killed_with_its_child_processes()
     {
-        var (time, timeout, fifo) = (new HandTime(), TimeSpan.FromMilliseconds(500), Pipe("fifo"));
+        var (time, timeout, fifo) = (new ManualTimeProvider(), TimeSpan.FromMilliseconds(500), CreateFifo("fifo"));
         var running = HeuristicsRunner.RunAsync(
             new HeuristicsOptions([["/bin/true"], ["/bin/sh", "-c", $"exec 3> {fifo.Path}; sleep 60 & echo $$ $! >&3; wait"]], timeout), time, CancellationToken.None);
-        using var reader = await fifo.ReadAsync();
-        var processes = await reader.ReadLineAsync().WaitAsync(Patience);
+        using var reader = await fifo.OpenReaderAsync();
+        var processes = await reader.ReadLineAsync().WaitAsync(TestTimeout);
 
-        time.Pass(timeout - TimeSpan.FromTicks(1));
+        time.Advance(timeout - TimeSpan.FromTicks(1));
         Assert.False(running.IsCompleted);
-        time.Pass(TimeSpan.FromTicks(1));
-        var failed = await running.WaitAsync(Patience);
+        time.Advance(TimeSpan.FromTicks(1));
+        var failed = await running.WaitAsync(TestTimeout);
 
         Assert.EndsWith("timed out after 500ms and was killed", failed?.Outcome, StringComparison.Ordinal);
         Assert.Equal(2, processes?.Split(' ').Length);
-        Assert.Equal("", await reader.ReadToEndAsync().WaitAsync(Patience));   // end of file: both processes have exited
+        Assert.Equal("", await reader.ReadToEndAsync().WaitAsync(TestTimeout));   // end of file: both processes have exited
     }
 
     [Fact]
-    public async Task Commands_run_beside_each_other_and_what_they_print_stops_none()
+    public async Task Commands_run_concurrently_and_large_output_does_not_block_them()
     {
-        List<(Fifo Here, Fifo Go)> all = [.. Enumerable.Range(0, 8).Select(number => (Pipe($"here{number}"), Pipe($"go{number}")))];
-        var running = RunAsync(Patience, [.. all.Select(fifo => new[]
+        List<(Fifo Here, Fifo Go)> all = [.. Enumerable.Range(0, 8).Select(number => (CreateFifo($"here{number}"), CreateFifo($"go{number}")))];
+        var running = RunAsync(TestTimeout, [.. all.Select(fifo => new[]
         {
             "/bin/sh", "-c", $"head -c 1000000 /dev/zero; head -c 1000000 /dev/zero >&2; echo here > {fifo.Here.Path}; read go < {fifo.Go.Path}",
         })]);
 
         foreach (var (here, _) in all)
         {
-            using var reader = await here.ReadAsync();   // all commands have started before any is allowed to finish
-            Assert.Equal("here", await reader.ReadLineAsync().WaitAsync(Patience));
+            using var reader = await here.OpenReaderAsync();   // all commands have started before any is allowed to finish
+            Assert.Equal("here", await reader.ReadLineAsync().WaitAsync(TestTimeout));
         }
         Assert.False(running.IsCompleted);
         foreach (var (_, go) in all)
         {
-            await using var writer = await go.WriteAsync();
+            await using var writer = await go.OpenWriterAsync();
             await writer.WriteLineAsync("go");
         }
 
-        Assert.Null(await running.WaitAsync(Patience));
+        Assert.Null(await running.WaitAsync(TestTimeout));
     }
 
     [Fact]
-    public async Task A_command_has_a_bare_environment_and_no_input()
+    public async Task Command_runs_with_a_minimal_environment_and_empty_stdin()
     {
-        Assert.Null(await RunAsync(Patience, ["/bin/sh", "-c", "test \"$LC_ALL\" = C && test -z \"$HOME$USER$DOTNET_ROOT\" && test -z \"$(cat)\" && test \"$PWD\" = /"]));
+        Assert.Null(await RunAsync(TestTimeout, ["/bin/sh", "-c", "test \"$LC_ALL\" = C && test -z \"$HOME$USER$DOTNET_ROOT\" && test -z \"$(cat)\" && test \"$PWD\" = /"]));
     }
 
     [Fact]
-    public async Task Who_stops_waiting_takes_the_commands_down_too()
+    public async Task Cancellation_kills_the_running_commands()
     {
-        var fifo = Pipe("fifo");
+        var fifo = CreateFifo("fifo");
         using var stop = new CancellationTokenSource();
         var running = HeuristicsRunner.RunAsync(
-            new HeuristicsOptions([["/bin/sh", "-c", $"exec 3> {fifo.Path}; echo here >&3; exec sleep 60"]], Patience), new HandTime(), stop.Token);
-        using var reader = await fifo.ReadAsync();
-        Assert.Equal("here", await reader.ReadLineAsync().WaitAsync(Patience));
+            new HeuristicsOptions([["/bin/sh", "-c", $"exec 3> {fifo.Path}; echo here >&3; exec sleep 60"]], TestTimeout), new ManualTimeProvider(), stop.Token);
+        using var reader = await fifo.OpenReaderAsync();
+        Assert.Equal("here", await reader.ReadLineAsync().WaitAsync(TestTimeout));
 
         await stop.CancelAsync();
 
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running.WaitAsync(Patience));
-        Assert.Equal("", await reader.ReadToEndAsync().WaitAsync(Patience));   // end of file: the process has exited
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running.WaitAsync(TestTimeout));
+        Assert.Equal("", await reader.ReadToEndAsync().WaitAsync(TestTimeout));   // end of file: the process has exited
     }
 
     /// <summary>Simulates an unresponsive disk, on which starting a program blocks in the kernel.</summary>
     [Fact]
-    public async Task A_program_whose_disk_does_not_answer_is_given_up_and_not_started_beside_itself()
+    public async Task Program_start_that_hangs_on_disk_is_abandoned_and_not_retried_concurrently()
     {
-        using var answers = new ManualResetEventSlim();
+        using var diskResponds = new ManualResetEventSlim();
         using var stop = new CancellationTokenSource();
         var (program, starts) = (new ProcessStartInfo("/bin/sleep", "60"), 0);
         bool Hang(Process process)
         {
             Interlocked.Increment(ref starts);
-            answers.Wait();
+            diskResponds.Wait();
             return process.Start();
         }
 
         var first = BackgroundProcessStarter.RunAsync(program, Hang, stop.Token);
         await stop.CancelAsync();
-        Assert.Null(await first.WaitAsync(Patience));
-        Assert.Null(await BackgroundProcessStarter.RunAsync(program, Hang, CancellationToken.None).WaitAsync(Patience));
+        Assert.Null(await first.WaitAsync(TestTimeout));
+        Assert.Null(await BackgroundProcessStarter.RunAsync(program, Hang, CancellationToken.None).WaitAsync(TestTimeout));
         Assert.Equal(1, starts);
 
-        answers.Set();
+        diskResponds.Set();
         Process? later = null;
-        while (later is null) later = await BackgroundProcessStarter.RunAsync(program, static process => process.Start(), CancellationToken.None).WaitAsync(Patience);
+        while (later is null) later = await BackgroundProcessStarter.RunAsync(program, static process => process.Start(), CancellationToken.None).WaitAsync(TestTimeout);
         using (later) BackgroundProcessStarter.Kill(later);
     }
 
-    private Fifo Pipe(string name) => new(Path.Combine(_directory.FullName, name));
+    private Fifo CreateFifo(string name) => new(Path.Combine(_directory.FullName, name));
 
     private static Task<(string Command, string Outcome)?> RunAsync(TimeSpan timeout, params string[][] commands) =>
         HeuristicsRunner.RunAsync(new HeuristicsOptions(commands, timeout), TimeProvider.System, CancellationToken.None);

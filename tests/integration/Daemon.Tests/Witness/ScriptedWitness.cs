@@ -13,14 +13,14 @@ namespace Membership.Daemon.Tests.Witness;
 /// <summary>A fake witness on loopback. Responds to every report immediately with the values that the test has set, and records the requests it receives.</summary>
 internal sealed class ScriptedWitness : WitnessService.WitnessServiceBase, IAsyncDisposable
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(20);
 
-    private readonly Channel<WitnessRequest> _heard = Channel.CreateUnbounded<WitnessRequest>();
+    private readonly Channel<WitnessRequest> _received = Channel.CreateUnbounded<WitnessRequest>();
     private GrpcServer? _server;
 
     public WitnessVerdict Verdict { get; set; } = WitnessVerdict.Granted;
 
-    public ulong Terms { get; set; }
+    public ulong VotingNumber { get; set; }
 
     public int Port => new Uri(_server!.Addresses.Single()).Port; // set by StartAsync
 
@@ -44,15 +44,15 @@ internal sealed class ScriptedWitness : WitnessService.WitnessServiceBase, IAsyn
     /// <summary>Returns the next received request that matches the predicate, skipping the others. Fails on timeout.</summary>
     public async Task<WitnessRequest> NextAsync(Func<WitnessRequest, bool> isWanted)
     {
-        using var limit = new CancellationTokenSource(Limit);
+        using var limit = new CancellationTokenSource(RequestTimeout);
         while (true)
         {
-            var heard = await _heard.Reader.ReadAsync(limit.Token);
-            if (isWanted(heard)) return heard;
+            var received = await _received.Reader.ReadAsync(limit.Token);
+            if (isWanted(received)) return received;
         }
     }
 
-    public override async Task Session(IAsyncStreamReader<WitnessRequest> requests, IServerStreamWriter<WitnessAnswer> answers, ServerCallContext context)
+    public override async Task Session(IAsyncStreamReader<WitnessRequest> requests, IServerStreamWriter<WitnessAnswer> responses, ServerCallContext context)
     {
         var lease = 0u;
         try
@@ -60,13 +60,13 @@ internal sealed class ScriptedWitness : WitnessService.WitnessServiceBase, IAsyn
             while (await requests.MoveNext(context.CancellationToken))
             {
                 var request = requests.Current;
-                _heard.Writer.TryWrite(request);
+                _received.Writer.TryWrite(request);
                 if (request.Hello is { } hello) lease = hello.LeaseMs;
                 if (request.Report is not { } report) continue;
-                await answers.WriteAsync(new WitnessAnswer { Number = report.Number, Ring = report.Ring, Verdict = Verdict, Epoch = 3, LeaseMs = lease, HoldMs = lease * 2, Reason = "as the test says", Terms = Terms });
+                await responses.WriteAsync(new WitnessAnswer { Number = report.Number, Ring = report.Ring, Verdict = Verdict, Epoch = 3, LeaseMs = lease, HoldMs = lease * 2, Reason = "as the test says", Terms = VotingNumber });
             }
         }
-        catch (Exception over) when (over is OperationCanceledException or IOException)
+        catch (Exception closed) when (closed is OperationCanceledException or IOException)
         {
             // The node has closed the session.
         }

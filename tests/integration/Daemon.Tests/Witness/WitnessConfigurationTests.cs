@@ -10,51 +10,51 @@ namespace Membership.Daemon.Tests.Witness;
 public class WitnessConfigurationTests
 {
     [Fact]
-    public void A_whole_file_is_read()
+    public void Complete_configuration_file_is_parsed()
     {
-        var mistakes = new ConfigurationErrorList("/etc/membership/witness.yaml");
-        var read = Read(
+        var errors = new ConfigurationErrorList("/etc/membership/witness.yaml");
+        var configuration = Read(
             """
             listen: "0.0.0.0:5403"
             tls: { ca: ca.pem, certificate: witness.pem, key: /keys/witness.key }
             clusters:
               - { name: web, algorithm: ffsplit }
               - { name: db }
-            """, mistakes);
+            """, errors);
 
-        Assert.Empty(mistakes.Errors);
-        Assert.Equal("0.0.0.0:5403", read?.Listen.ToString());
-        Assert.Equal(("/etc/membership/ca.pem", "/keys/witness.key"), (read?.Tls.Authorities, read?.Tls.Key));
-        Assert.Null(read?.CheckServed("db", WitnessAlgorithm.LastManStanding));
-        Assert.Null(read?.CheckServed("web", WitnessAlgorithm.FiftyFiftySplit));
-        Assert.NotNull(read?.CheckServed("web", WitnessAlgorithm.LastManStanding));
-        Assert.NotNull(read?.CheckServed("mail", WitnessAlgorithm.FiftyFiftySplit));
+        Assert.Empty(errors.Errors);
+        Assert.Equal("0.0.0.0:5403", configuration?.Listen.ToString());
+        Assert.Equal(("/etc/membership/ca.pem", "/keys/witness.key"), (configuration?.Tls.Authorities, configuration?.Tls.Key));
+        Assert.Null(configuration?.CheckServed("db", WitnessAlgorithm.LastManStanding));
+        Assert.Null(configuration?.CheckServed("web", WitnessAlgorithm.FiftyFiftySplit));
+        Assert.NotNull(configuration?.CheckServed("web", WitnessAlgorithm.LastManStanding));
+        Assert.NotNull(configuration?.CheckServed("mail", WitnessAlgorithm.FiftyFiftySplit));
     }
 
     [Fact]
-    public void Any_serves_every_cluster()
+    public void Clusters_set_to_any_serves_every_cluster()
     {
-        var read = Read("listen: \"[::]:5403\"\ntls: { ca: a, certificate: b, key: c }\nclusters: any\n", new ConfigurationErrorList("witness.yaml"));
+        var configuration = Read("listen: \"[::]:5403\"\ntls: { ca: a, certificate: b, key: c }\nclusters: any\n", new ConfigurationErrorList("witness.yaml"));
 
-        Assert.Null(read?.CheckServed("whatever", WitnessAlgorithm.LastManStanding));
+        Assert.Null(configuration?.CheckServed("whatever", WitnessAlgorithm.LastManStanding));
     }
 
     [Fact]
-    public void All_mistakes_are_told_at_once_with_line_and_column()
+    public void All_errors_are_reported_together_with_line_and_column()
     {
-        var mistakes = new ConfigurationErrorList("witness.yaml");
-        var read = Read("listen: somewhere\ntls: { ca: ca.pem, certificat: x.pem, key: \"\" }\nclusters:\n  - { name: \"a b\", algorithm: fsplit }\n  - { name: web }\n  - { name: web }\ncolour: red\n", mistakes);
+        var errors = new ConfigurationErrorList("witness.yaml");
+        var configuration = Read("listen: somewhere\ntls: { ca: ca.pem, certificat: x.pem, key: \"\" }\nclusters:\n  - { name: \"a b\", algorithm: fsplit }\n  - { name: web }\n  - { name: web }\ncolour: red\n", errors);
 
-        Assert.Null(read);
-        string[] told = [.. mistakes.Errors.Select(mistake => mistake.ToString())];
-        Assert.Contains(told, line => line.StartsWith("witness.yaml:1:9: listen is somewhere", StringComparison.Ordinal));
-        Assert.Contains(told, line => line.Contains("witness.yaml:2:20: tls.certificat is not a known key. Did you mean certificate?", StringComparison.Ordinal));
-        Assert.Contains(told, line => line.Contains("tls.certificate is missing", StringComparison.Ordinal));
-        Assert.Contains(told, line => line.Contains("tls.key is \"\"", StringComparison.Ordinal));
-        Assert.Contains(told, line => line.Contains(":4:13: clusters[0].name is \"a b\"", StringComparison.Ordinal));
-        Assert.Contains(told, line => line.Contains("Did you mean ffsplit?", StringComparison.Ordinal));
-        Assert.Contains(told, line => line.Contains(":6:13: clusters[2].name is web, which is listed twice", StringComparison.Ordinal));
-        Assert.Contains(told, line => line.Contains(":7:1: colour is not a known key", StringComparison.Ordinal));
+        Assert.Null(configuration);
+        string[] messages = [.. errors.Errors.Select(error => error.ToString())];
+        Assert.Contains(messages, line => line.StartsWith("witness.yaml:1:9: listen is somewhere", StringComparison.Ordinal));
+        Assert.Contains(messages, line => line.Contains("witness.yaml:2:20: tls.certificat is not a known key. Did you mean certificate?", StringComparison.Ordinal));
+        Assert.Contains(messages, line => line.Contains("tls.certificate is missing", StringComparison.Ordinal));
+        Assert.Contains(messages, line => line.Contains("tls.key is \"\"", StringComparison.Ordinal));
+        Assert.Contains(messages, line => line.Contains(":4:13: clusters[0].name is \"a b\"", StringComparison.Ordinal));
+        Assert.Contains(messages, line => line.Contains("Did you mean ffsplit?", StringComparison.Ordinal));
+        Assert.Contains(messages, line => line.Contains(":6:13: clusters[2].name is web, which is listed twice", StringComparison.Ordinal));
+        Assert.Contains(messages, line => line.Contains(":7:1: colour is not a known key", StringComparison.Ordinal));
     }
 
     [Theory]
@@ -62,16 +62,16 @@ public class WitnessConfigurationTests
     [InlineData("- a")]
     [InlineData("listen: \"0.0.0.0:1\"\ntls: 7\nclusters: some")]
     [InlineData("listen: \"0.0.0.0:1\"\ntls: { ca: a, certificate: b, key: c }\nclusters: []")]
-    public void What_is_no_configuration_is_refused(string text)
+    public void Empty_or_malformed_configuration_is_rejected(string text)
     {
-        var mistakes = new ConfigurationErrorList("witness.yaml");
+        var errors = new ConfigurationErrorList("witness.yaml");
 
-        Assert.Null(Read(text, mistakes));
-        Assert.NotEmpty(mistakes.Errors);
+        Assert.Null(Read(text, errors));
+        Assert.NotEmpty(errors.Errors);
     }
 
     [Fact]
-    public void The_command_line_of_a_witness_has_files_of_its_own_and_nothing_of_a_node()
+    public void Witness_command_line_has_its_own_default_paths_and_rejects_the_node_option()
     {
         var line = CommandLine.Parse(["--witness"]);
 
@@ -81,5 +81,5 @@ public class WitnessConfigurationTests
         Assert.Contains("--node", Assert.Throws<StartException>(() => CommandLine.Parse(["--witness", "--node", "n1"])).Message, StringComparison.Ordinal);
     }
 
-    private static WitnessServerConfiguration? Read(string text, ConfigurationErrorList mistakes) => WitnessServerConfiguration.Read(mistakes.File, Encoding.UTF8.GetBytes(text), mistakes);
+    private static WitnessServerConfiguration? Read(string text, ConfigurationErrorList errors) => WitnessServerConfiguration.Read(errors.File, Encoding.UTF8.GetBytes(text), errors);
 }

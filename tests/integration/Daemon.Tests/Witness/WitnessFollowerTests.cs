@@ -10,13 +10,13 @@ namespace Membership.Daemon.Tests.Witness;
 public sealed class WitnessFollowerTests
 {
     [Fact]
-    public async Task Other_settings_begin_a_new_session_and_the_votes_are_not_given_up_in_between()
+    public async Task Changed_witness_settings_start_a_new_session_without_losing_the_votes()
     {
         await using var node = new WitnessedNode();
         await using var witness = await node.StartWitnessAsync();
         node.Start(node.Configuration(witness));
         var first = await witness.NextAsync(request => request.Hello is not null);
-        await UntilAsync(() => node.Granted.LastOrDefault());
+        await WaitUntilAsync(() => node.Granted.LastOrDefault());
 
         node.Follower.Follow(node.Configuration(witness, timeout: 3));
         var next = await witness.NextAsync(request => request.Hello is not null || request.Release is not null);
@@ -29,41 +29,41 @@ public sealed class WitnessFollowerTests
 
     /// <summary>Covers the case in which the loop that should renew or expire the grant hangs.</summary>
     [Fact]
-    public async Task Votes_that_nobody_renews_end_in_time_on_the_ring_thread()
+    public async Task Ring_thread_expires_a_grant_that_is_not_renewed()
     {
         await using var node = new WitnessedNode();
         var witness = await node.StartWitnessAsync();
         var configuration = node.Configuration(witness);
         await witness.DisposeAsync();   // the follower cannot connect, so it reports nothing to the ring thread
         node.Start(configuration);
-        await UntilAsync(() => node.Feed.Latest is not null);
-        var answer = new Membership.Quorum.WitnessResponse(node.Feed.Latest!.View.Id.Ring, true, 1, "chosen");
+        await WaitUntilAsync(() => node.Feed.Latest is not null);
+        var response = new Membership.Quorum.WitnessResponse(node.Feed.Latest!.View.Id.Ring, true, 1, "chosen");
         var renewed = BootClock.Now + TimeSpan.FromMilliseconds(600);
-        await node.Host.ReportWitnessResponseAsync(answer, BootClock.Now + TimeSpan.FromMilliseconds(200), CancellationToken.None);
-        await node.Host.ReportWitnessResponseAsync(answer, renewed, CancellationToken.None);
-        await UntilAsync(() => node.Granted.LastOrDefault());
+        await node.Host.ReportWitnessResponseAsync(response, BootClock.Now + TimeSpan.FromMilliseconds(200), CancellationToken.None);
+        await node.Host.ReportWitnessResponseAsync(response, renewed, CancellationToken.None);
+        await WaitUntilAsync(() => node.Granted.LastOrDefault());
 
-        await UntilAsync(() => !node.Granted.LastOrDefault());
+        await WaitUntilAsync(() => !node.Granted.LastOrDefault());
 
         Assert.True(BootClock.Now >= renewed, "the grant expired before the renewed expiry time");
     }
 
     [Fact]
-    public async Task A_witness_that_moved_is_followed_and_one_that_went_or_for_which_certificates_are_missing_is_left()
+    public async Task Node_follows_a_moved_witness_and_disconnects_when_the_witness_or_certificates_are_removed()
     {
         await using var node = new WitnessedNode();
         await using var old = await node.StartWitnessAsync();
         await using var other = await node.StartWitnessAsync();
         node.Start(node.Configuration(old));
-        await UntilAsync(() => node.Granted.LastOrDefault());
+        await WaitUntilAsync(() => node.Granted.LastOrDefault());
 
         node.Follower.Follow(node.Configuration(other));
         Assert.NotNull(await old.NextAsync(request => request.Release is not null));
         await other.NextAsync(request => request.Report is not null);
-        await UntilAsync(() => node.Follower.GetState() is { Granted: true } state && state.Address.EndsWith($"{other.Port}", StringComparison.Ordinal));
+        await WaitUntilAsync(() => node.Follower.GetState() is { Granted: true } state && state.Address.EndsWith($"{other.Port}", StringComparison.Ordinal));
         Assert.Contains(false, node.Granted.SkipWhile(granted => !granted)); // the old witness's grant was not carried over to the new witness
 
-        node.Follower.Follow(WithoutClient(node.Configuration(other)));
+        node.Follower.Follow(WithoutClientCertificate(node.Configuration(other)));
         await other.NextAsync(request => request.Release is not null);
         Assert.Contains("has no witness certificates", node.Follower.GetState()?.Reason, StringComparison.Ordinal);
 
@@ -72,11 +72,11 @@ public sealed class WitnessFollowerTests
     }
 
     [Fact]
-    public async Task Terms_on_the_disk_are_reported_at_once_and_an_operators_override_goes_beyond_those_of_the_witness()
+    public async Task Persisted_voting_number_is_reported_and_an_operator_override_exceeds_the_witness_number()
     {
         await using var node = new WitnessedNode();
         await using var witness = await node.StartWitnessAsync();
-        (witness.Verdict, witness.Terms) = (WitnessVerdict.Refused, 7);
+        (witness.Verdict, witness.VotingNumber) = (WitnessVerdict.Refused, 7);
         node.Start(node.Configuration(witness));
         await witness.NextAsync(request => request.Report is not null);
 
@@ -85,10 +85,10 @@ public sealed class WitnessFollowerTests
         await witness.NextAsync(request => request.Report is not null); // the previous report was answered, and the ring thread has the response
         await node.Host.InvokeAsync(loop => loop.Node.ChangeQuorum(loop.Now, new QuorumChange.SetExpected(2), 1, loop), CancellationToken.None);
 
-        await UntilAsync(() => node.Record?.Voting.Number == 8);
+        await WaitUntilAsync(() => node.Record?.Voting.Number == 8);
     }
 
     /// <summary>Returns a configuration in which the cluster has a witness, but this node's file has no client certificate for it.</summary>
-    private static ClusterConfiguration WithoutClient(ClusterConfiguration configuration) =>
+    private static ClusterConfiguration WithoutClientCertificate(ClusterConfiguration configuration) =>
         configuration with { Quorum = configuration.Quorum with { Witness = configuration.Quorum.Witness! with { HasClientCertificate = false } } };   // callers pass only configurations that have a witness
 }

@@ -5,7 +5,7 @@ using Membership.Quorum;
 using Membership.Totem;
 using Membership.V1;
 using Membership.Witness;
-using static Membership.Daemon.Tests.Witness.Reports;
+using static Membership.Daemon.Tests.Witness.WitnessTestReports;
 using View = Membership.Totem.View;
 using WireAnswer = Membership.V1.WitnessAnswer;
 
@@ -20,11 +20,11 @@ public class WitnessLeaseTests
         new Dictionary<ushort, ulong> { [1] = 1, [2] = 1 });
 
     [Fact]
-    public void A_grant_is_believed_for_the_lease_counted_from_when_the_report_was_handed_over()
+    public void Grant_is_valid_for_one_lease_from_the_time_the_report_was_sent()
     {
-        Begin(at: 10);
+        StartSession(at: 10);
 
-        _lease.OnResponse(At(12), Answer(1, 4, WitnessVerdict.Granted));
+        _lease.OnResponse(At(12), CreateResponse(1, 4, WitnessVerdict.Granted));
 
         Assert.True(_lease.CurrentResponse?.IsGranted);
         Assert.False(_lease.Expire(At(15.9)));
@@ -33,34 +33,34 @@ public class WitnessLeaseTests
     }
 
     [Fact]
-    public void An_answer_that_took_longer_than_the_lease_grants_nothing()
+    public void Response_that_arrives_after_the_lease_period_grants_nothing()
     {
-        Begin(at: 10);
+        StartSession(at: 10);
 
-        Assert.Null(_lease.OnResponse(At(16), Answer(1, 4, WitnessVerdict.Granted)));
+        Assert.Null(_lease.OnResponse(At(16), CreateResponse(1, 4, WitnessVerdict.Granted)));
 
         Assert.Null(_lease.CurrentResponse);
     }
 
     [Fact]
-    public void Renewal_is_due_after_a_third_of_the_lease_and_extends_it()
+    public void Renewal_is_due_after_a_third_of_the_lease_and_extends_the_lease()
     {
-        Begin(at: 10);
-        _lease.OnResponse(At(10.1), Answer(1, 4, WitnessVerdict.Granted));
+        StartSession(at: 10);
+        _lease.OnResponse(At(10.1), CreateResponse(1, 4, WitnessVerdict.Granted));
 
         Assert.Null(_lease.NextReport(At(11.9)));
         Assert.Equal(2UL, _lease.NextReport(At(12))?.Number);
-        _lease.OnResponse(At(12.1), Answer(2, 4, WitnessVerdict.Granted));
+        _lease.OnResponse(At(12.1), CreateResponse(2, 4, WitnessVerdict.Granted));
 
         Assert.False(_lease.Expire(At(17.9)));
         Assert.True(_lease.Expire(At(18)));
     }
 
     [Fact]
-    public void A_lost_session_changes_nothing_before_the_lease_ends()
+    public void Grant_stays_valid_until_the_lease_expires_when_the_session_is_lost()
     {
-        Begin(at: 10);
-        _lease.OnResponse(At(10.1), Answer(1, 4, WitnessVerdict.Granted));
+        StartSession(at: 10);
+        _lease.OnResponse(At(10.1), CreateResponse(1, 4, WitnessVerdict.Granted));
 
         _lease.EndSession();
 
@@ -69,59 +69,59 @@ public class WitnessLeaseTests
     }
 
     [Fact]
-    public void A_refusal_ends_a_grant_at_once_and_waiting_does_not()
+    public void Refused_response_ends_the_grant_immediately_but_a_wait_response_does_not()
     {
-        Begin(at: 10);
-        _lease.OnResponse(At(10.1), Answer(1, 4, WitnessVerdict.Granted));
+        StartSession(at: 10);
+        _lease.OnResponse(At(10.1), CreateResponse(1, 4, WitnessVerdict.Granted));
 
-        _lease.OnResponse(At(10.2), Answer(1, 4, WitnessVerdict.Wait));
+        _lease.OnResponse(At(10.2), CreateResponse(1, 4, WitnessVerdict.Wait));
         Assert.True(_lease.CurrentResponse?.IsGranted);
 
-        _lease.OnResponse(At(10.3), Answer(1, 4, WitnessVerdict.Refused));
+        _lease.OnResponse(At(10.3), CreateResponse(1, 4, WitnessVerdict.Refused));
         Assert.False(_lease.CurrentResponse?.IsGranted);
     }
 
     [Fact]
-    public void A_new_view_ends_the_grant_of_the_old_one_and_asks_at_once()
+    public void New_view_ends_the_old_grant_and_triggers_an_immediate_report()
     {
-        Begin(at: 10);
-        _lease.OnResponse(At(10.1), Answer(1, 4, WitnessVerdict.Granted));
+        StartSession(at: 10);
+        _lease.OnResponse(At(10.1), CreateResponse(1, 4, WitnessVerdict.Granted));
 
-        Assert.True(_lease.Observe(Seen(8, 11)));
+        Assert.True(_lease.Observe(CreateObservation(8, 11)));
 
         Assert.Null(_lease.CurrentResponse);
         Assert.Equal(8UL, _lease.NextReport(At(10.2))?.Ring.Sequence);
-        _lease.OnResponse(At(10.3), Answer(1, 4, WitnessVerdict.Granted));
+        _lease.OnResponse(At(10.3), CreateResponse(1, 4, WitnessVerdict.Granted));
         Assert.Null(_lease.CurrentResponse);
     }
 
     [Fact]
-    public void An_answer_to_a_report_that_was_never_sent_ends_the_session()
+    public void Response_to_an_unsent_report_or_with_an_unknown_verdict_ends_the_session()
     {
-        Begin(at: 10);
+        StartSession(at: 10);
 
-        Assert.NotNull(_lease.OnResponse(At(11), Answer(2, 4, WitnessVerdict.Granted)));
-        Assert.NotNull(_lease.OnResponse(At(11), Answer(1, 8, WitnessVerdict.Granted)));
-        Assert.NotNull(_lease.OnResponse(At(11), Answer(1, 4, (WitnessVerdict)9)));
+        Assert.NotNull(_lease.OnResponse(At(11), CreateResponse(2, 4, WitnessVerdict.Granted)));
+        Assert.NotNull(_lease.OnResponse(At(11), CreateResponse(1, 8, WitnessVerdict.Granted)));
+        Assert.NotNull(_lease.OnResponse(At(11), CreateResponse(1, 4, (WitnessVerdict)9)));
         Assert.Null(_lease.CurrentResponse);
     }
 
     [Fact]
-    public void A_lease_longer_than_asked_for_is_cut_to_what_was_asked_for()
+    public void Granted_lease_is_capped_at_the_requested_duration()
     {
-        Begin(at: 10);
-        var answer = Answer(1, 4, WitnessVerdict.Granted);
-        answer.LeaseMs = uint.MaxValue;
+        StartSession(at: 10);
+        var response = CreateResponse(1, 4, WitnessVerdict.Granted);
+        response.LeaseMs = uint.MaxValue;
 
-        _lease.OnResponse(At(10.1), answer);
+        _lease.OnResponse(At(10.1), response);
 
         Assert.True(_lease.Expire(At(16)));
     }
 
     [Fact]
-    public void A_report_says_who_is_in_the_view_with_which_votes()
+    public void Report_lists_the_view_members_and_the_total_votes()
     {
-        Begin(at: 10);
+        StartSession(at: 10);
         var report = _lease.NextReport(At(20));
 
         Assert.NotNull(report);
@@ -130,24 +130,24 @@ public class WitnessLeaseTests
     }
 
     [Fact]
-    public void Newer_terms_on_the_disk_are_reported_at_once()
+    public void Newly_persisted_voting_number_is_reported_immediately()
     {
-        Begin(at: 10);
+        StartSession(at: 10);
         Assert.Null(_lease.NextReport(At(10.1)));
 
-        Assert.False(_lease.Observe(Seen(4, 11, 21) with { VotingNumber = 5 }));
+        Assert.False(_lease.Observe(CreateObservation(4, 11, 21) with { VotingNumber = 5 }));
 
         Assert.Equal(5UL, _lease.NextReport(At(10.2))?.Terms);
     }
 
     [Fact]
-    public void What_the_witness_has_on_its_disk_counts_for_one_session_whatever_it_decides()
+    public void Voting_number_of_the_witness_is_taken_even_from_a_refusal_and_reset_by_a_new_session()
     {
-        Begin(at: 10);
-        var answer = Answer(1, 4, WitnessVerdict.Refused);
-        answer.Terms = 7;
+        StartSession(at: 10);
+        var response = CreateResponse(1, 4, WitnessVerdict.Refused);
+        response.Terms = 7;
 
-        _lease.OnResponse(At(10.1), answer);
+        _lease.OnResponse(At(10.1), response);
         Assert.Equal(7UL, _lease.VotingNumber);
 
         _lease.EndSession();
@@ -156,10 +156,10 @@ public class WitnessLeaseTests
     }
 
     [Fact]
-    public void Other_settings_count_for_what_is_asked_from_then_on_and_leave_what_was_granted()
+    public void Changed_settings_apply_to_later_requests_and_leave_the_current_grant_valid()
     {
-        Begin(at: 10);
-        _lease.OnResponse(At(10.1), Answer(1, 4, WitnessVerdict.Granted));
+        StartSession(at: 10);
+        _lease.OnResponse(At(10.1), CreateResponse(1, 4, WitnessVerdict.Granted));
 
         _lease.UpdateSettings(
             new SessionHello(new NodeId(1), 11, "other", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(Lease / 2), Settle), new Dictionary<ushort, ulong> { [1] = 2, [2] = 1 });
@@ -168,7 +168,7 @@ public class WitnessLeaseTests
         Assert.Null(_lease.NextReport(At(11))); // no report is sent on the session that has ended
         _lease.BeginSession(At(11));
         Assert.Equal(3UL, _lease.NextReport(At(11))?.TotalVotes);
-        _lease.OnResponse(At(11.1), Answer(1, 4, WitnessVerdict.Granted));
+        _lease.OnResponse(At(11.1), CreateResponse(1, 4, WitnessVerdict.Granted));
         Assert.Equal(TimeSpan.FromSeconds(Lease / 2), _lease.Remaining(At(11)));
     }
 
@@ -177,10 +177,10 @@ public class WitnessLeaseTests
     [InlineData(1, 2.2, 5.28)]
     [InlineData(0.5, 0.1, 1)]
     [InlineData(300, 180, 360)]
-    public void The_lease_is_the_timeout_but_long_enough_for_a_view_to_settle_twice(double timeout, double settle, double lease) =>
+    public void Lease_equals_the_timeout_but_covers_at_least_two_settling_times(double timeout, double settle, double lease) =>
         Assert.Equal(TimeSpan.FromSeconds(lease), WitnessSetup.LeaseOf(TimeSpan.FromSeconds(timeout), TimeSpan.FromSeconds(settle)));
 
-    private static WireAnswer Answer(ulong number, ulong ring, WitnessVerdict verdict) => new()
+    private static WireAnswer CreateResponse(ulong number, ulong ring, WitnessVerdict verdict) => new()
     {
         Number = number,
         Ring = WitnessCodec.ConvertRing(RingOf(ring, ring == 4 ? [11, 21] : [11])),
@@ -191,12 +191,12 @@ public class WitnessLeaseTests
         Reason = "because",
     };
 
-    private static ViewObservation Seen(ulong sequence, params int[] members) =>
+    private static ViewObservation CreateObservation(ulong sequence, params int[] members) =>
         new(new View(ViewId.Regular(RingOf(sequence, members)), Identities(members), null, [], []), false, null);
 
-    private void Begin(double at)
+    private void StartSession(double at)
     {
-        _lease.Observe(Seen(4, 11, 21));
+        _lease.Observe(CreateObservation(4, 11, 21));
         _lease.BeginSession(At(at));
         Assert.Equal(1UL, _lease.NextReport(At(at))?.Number);
     }

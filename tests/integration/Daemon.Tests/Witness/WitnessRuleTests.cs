@@ -2,20 +2,20 @@ using Membership.Links;
 using Membership.Quorum;
 using Membership.V1;
 using Membership.Witness;
-using static Membership.Daemon.Tests.Witness.Reports;
+using static Membership.Daemon.Tests.Witness.WitnessTestReports;
 
 namespace Membership.Daemon.Tests.Witness;
 
 /// <summary>Tests which partition gets the witness's votes. There is one test for each rule in docs/operating/two-node.md and for each case that older witnesses decided wrongly.</summary>
 public class WitnessRuleTests
 {
-    private const WitnessAlgorithm Split = WitnessAlgorithm.FiftyFiftySplit;
-    private const WitnessAlgorithm Last = WitnessAlgorithm.LastManStanding;
+    private const WitnessAlgorithm FiftyFifty = WitnessAlgorithm.FiftyFiftySplit;
+    private const WitnessAlgorithm LastManStanding = WitnessAlgorithm.LastManStanding;
 
     [Fact]
-    public void Of_two_halves_the_one_with_the_lowest_node_gets_the_votes()
+    public void In_an_even_split_the_half_with_the_lowest_node_id_gets_the_votes()
     {
-        var decision = WitnessRule.Decide(Picture(Split, All(4, 2, [11, 21], [31, 41])), At(10));
+        var decision = WitnessRule.Decide(CreateSnapshot(FiftyFifty, ReportsOfAll(4, 2, [11, 21], [31, 41])), At(10));
 
         Assert.Equal(RingOf(2, 11, 21), decision.Ring);
         Assert.Contains("nodes 1, 2: preferred to nodes 3, 4", decision.Reason, StringComparison.Ordinal);
@@ -27,62 +27,62 @@ public class WitnessRuleTests
     [InlineData(TieBreakerKind.List, 4, 3)]
     [InlineData(TieBreakerKind.List, 2, 2)]
     [InlineData(TieBreakerKind.List, 9, 2)]
-    public void The_tie_breaker_decides_between_equals(TieBreakerKind kind, ushort node, ulong winner)
+    public void Tie_breaker_decides_between_equally_ranked_partitions(TieBreakerKind kind, ushort node, ulong winner)
     {
-        var picture = Picture(Split, All(4, 2, [11, 21], [31, 41])) with { TieBreaker = new WitnessTieBreaker(kind, node == 0 ? [] : [new NodeId(node)]) };
+        var snapshot = CreateSnapshot(FiftyFifty, ReportsOfAll(4, 2, [11, 21], [31, 41])) with { TieBreaker = new WitnessTieBreaker(kind, node == 0 ? [] : [new NodeId(node)]) };
 
-        Assert.Equal(winner, WitnessRule.Decide(picture, At(10)).Ring?.Sequence);
+        Assert.Equal(winner, WitnessRule.Decide(snapshot, At(10)).Ring?.Sequence);
     }
 
     [Fact]
-    public void More_than_half_goes_before_everything_else_in_a_split()
+    public void With_ffsplit_a_majority_wins_even_with_failed_heuristics()
     {
-        var reports = All(4, 2, [11], [21, 31, 41]).Select(report => report.Node.Value == 1 ? report with { Heuristics = HeuristicsResult.Passed } : report with { Heuristics = HeuristicsResult.Failed });
+        var reports = ReportsOfAll(4, 2, [11], [21, 31, 41]).Select(report => report.Node.Value == 1 ? report with { Heuristics = HeuristicsResult.Passed } : report with { Heuristics = HeuristicsResult.Failed });
 
-        Assert.Equal(3UL, WitnessRule.Decide(Picture(Split, reports), At(10)).Ring?.Sequence);
+        Assert.Equal(3UL, WitnessRule.Decide(CreateSnapshot(FiftyFifty, reports), At(10)).Ring?.Sequence);
     }
 
     [Fact]
-    public void Less_than_half_never_gets_the_vote_of_a_split()
+    public void With_ffsplit_a_minority_never_gets_the_vote()
     {
-        var decision = WitnessRule.Decide(Picture(Split, All(5, 2, [11, 21])), At(10));
+        var decision = WitnessRule.Decide(CreateSnapshot(FiftyFifty, ReportsOfAll(5, 2, [11, 21])), At(10));
 
         Assert.Null(decision.Ring);
         Assert.Contains("half", decision.Reason, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Better_heuristics_win_before_the_holder_and_the_tie_breaker()
+    public void Better_heuristics_outrank_the_grant_holder_and_the_tie_breaker()
     {
-        var reports = All(4, 2, [11, 21], [31, 41]).Select(report => report.Node.Value > 2 ? report with { Heuristics = HeuristicsResult.Passed } : report with { Heuristics = HeuristicsResult.Failed });
-        var picture = Picture(Split, reports) with { Holder = Holder(RingOf(2, 11, 21), 11, 21) };
+        var reports = ReportsOfAll(4, 2, [11, 21], [31, 41]).Select(report => report.Node.Value > 2 ? report with { Heuristics = HeuristicsResult.Passed } : report with { Heuristics = HeuristicsResult.Failed });
+        var snapshot = CreateSnapshot(FiftyFifty, reports) with { Holder = CreateGrant(RingOf(2, 11, 21), 11, 21) };
 
-        Assert.Equal(3UL, WitnessRule.Decide(picture, At(10)).Ring?.Sequence);
+        Assert.Equal(3UL, WitnessRule.Decide(snapshot, At(10)).Ring?.Sequence);
     }
 
     [Fact]
-    public void A_node_that_was_restarted_does_not_take_the_votes_from_the_one_that_ran_on()
+    public void Restarted_node_does_not_take_the_votes_from_the_node_that_kept_running()
     {
         // Node 1, which the tie-breaker prefers, has restarted and is alone. Node 2 shared a view with node 1's first incarnation and has just lost it.
-        var reports = All(2, 8, [12], [21]).Select(report => report.Node.Value == 1 ? report with { WasQuorate = false } : report);
-        var picture = Picture(Split, reports) with { Holder = Holder(RingOf(4, 11, 21), 11, 21) };
+        var reports = ReportsOfAll(2, 8, [12], [21]).Select(report => report.Node.Value == 1 ? report with { WasQuorate = false } : report);
+        var snapshot = CreateSnapshot(FiftyFifty, reports) with { Holder = CreateGrant(RingOf(4, 11, 21), 11, 21) };
 
-        var decision = WitnessRule.Decide(picture, At(10));
+        var decision = WitnessRule.Decide(snapshot, At(10));
 
         Assert.Equal(RingOf(9, 21), decision.Ring);
         Assert.Contains("has a member of the view that last had the votes", decision.Reason, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void A_restarted_node_that_asks_first_waits_until_the_other_has_reported()
+    public void Restarted_node_that_reports_first_waits_for_the_other_nodes_report()
     {
-        var picture = Picture(Split, [Of(12, RingOf(8, 12), 2, 12), Of(21, RingOf(4, 11, 21), 2, 11, 21)]) with
+        var snapshot = CreateSnapshot(FiftyFifty, [CreateReport(12, RingOf(8, 12), 2, 12), CreateReport(21, RingOf(4, 11, 21), 2, 11, 21)]) with
         {
-            Holder = Holder(RingOf(4, 11, 21), 11, 21),
-            Outstanding = [Answer(21, RingOf(4, 11, 21), 12, 11, 21)],
+            Holder = CreateGrant(RingOf(4, 11, 21), 11, 21),
+            Outstanding = [CreateOutstandingGrant(21, RingOf(4, 11, 21), 12, 11, 21)],
         };
 
-        var decision = WitnessRule.Decide(picture, At(0.1));
+        var decision = WitnessRule.Decide(snapshot, At(0.1));
 
         Assert.True(decision.IsAwaitingReports);
         Assert.Equal(At(0.25), decision.RecheckAt);
@@ -90,16 +90,16 @@ public class WitnessRuleTests
     }
 
     [Fact]
-    public void A_restarted_node_that_is_alone_gets_nothing_before_the_lease_of_the_old_ring_has_ended()
+    public void Isolated_restarted_node_gets_no_votes_until_the_old_rings_lease_expires()
     {
-        var picture = Picture(Split, [Of(12, RingOf(8, 12), 2, 12)]) with
+        var snapshot = CreateSnapshot(FiftyFifty, [CreateReport(12, RingOf(8, 12), 2, 12)]) with
         {
-            Holder = Holder(RingOf(4, 11, 21), 11, 21),
-            Outstanding = [Answer(21, RingOf(4, 11, 21), 12, 11, 21)],
+            Holder = CreateGrant(RingOf(4, 11, 21), 11, 21),
+            Outstanding = [CreateOutstandingGrant(21, RingOf(4, 11, 21), 12, 11, 21)],
         };
 
-        var before = WitnessRule.Decide(picture, At(11.9));
-        var after = WitnessRule.Decide(picture, At(12));
+        var before = WitnessRule.Decide(snapshot, At(11.9));
+        var after = WitnessRule.Decide(snapshot, At(12));
 
         Assert.Null(before.Ring);
         Assert.Equal((RingOf(8, 12), At(12)), (before.WaitingRing, before.RecheckAt));
@@ -107,53 +107,53 @@ public class WitnessRuleTests
     }
 
     [Fact]
-    public void Without_a_holder_the_latest_primary_view_counts()
+    public void Without_a_grant_holder_the_partition_with_the_latest_primary_view_wins()
     {
-        var reports = All(2, 2, [11], [21]).Select(report => report.Node.Value == 2 ? report with { PrimaryEpoch = 8 } : report);
+        var reports = ReportsOfAll(2, 2, [11], [21]).Select(report => report.Node.Value == 2 ? report with { PrimaryEpoch = 8 } : report);
 
-        Assert.Equal(3UL, WitnessRule.Decide(Picture(Split, reports), At(10)).Ring?.Sequence);
+        Assert.Equal(3UL, WitnessRule.Decide(CreateSnapshot(FiftyFifty, reports), At(10)).Ring?.Sequence);
     }
 
     [Fact]
-    public void The_half_that_more_nodes_speak_for_wins_before_the_tie_breaker()
+    public void Half_with_more_nodes_connected_to_the_witness_outranks_the_tie_breaker()
     {
-        var reports = All(4, 2, [11, 21], [31, 41]).Where(report => report.Node.Value != 2);
+        var reports = ReportsOfAll(4, 2, [11, 21], [31, 41]).Where(report => report.Node.Value != 2);
 
-        Assert.Equal(3UL, WitnessRule.Decide(Picture(Split, reports), At(10)).Ring?.Sequence);
+        Assert.Equal(3UL, WitnessRule.Decide(CreateSnapshot(FiftyFifty, reports), At(10)).Ring?.Sequence);
     }
 
     [Fact]
-    public void A_survivor_of_the_ring_that_had_the_votes_need_not_wait_for_the_lease()
+    public void Survivor_of_the_granted_ring_does_not_wait_for_the_lease_to_expire()
     {
-        var picture = Picture(Split, All(2, 8, [21])) with
+        var snapshot = CreateSnapshot(FiftyFifty, ReportsOfAll(2, 8, [21])) with
         {
-            Holder = Holder(RingOf(4, 11, 21), 11, 21),
-            Outstanding = [Answer(11, RingOf(4, 11, 21), 12, 11, 21)],
+            Holder = CreateGrant(RingOf(4, 11, 21), 11, 21),
+            Outstanding = [CreateOutstandingGrant(11, RingOf(4, 11, 21), 12, 11, 21)],
         };
 
-        Assert.Equal(RingOf(8, 21), WitnessRule.Decide(picture, At(1)).Ring);
+        Assert.Equal(RingOf(8, 21), WitnessRule.Decide(snapshot, At(1)).Ring);
     }
 
     [Fact]
-    public void Whoever_has_the_votes_keeps_them_while_others_change_their_views()
+    public void Grant_holder_keeps_the_votes_while_other_nodes_change_views()
     {
-        var picture = Picture(Split, [.. All(4, 8, [11, 21]), Of(31, RingOf(9, 31, 41), 4, 31, 41), Of(41, RingOf(7, 31, 41), 4, 31, 41)]) with
+        var snapshot = CreateSnapshot(FiftyFifty, [.. ReportsOfAll(4, 8, [11, 21]), CreateReport(31, RingOf(9, 31, 41), 4, 31, 41), CreateReport(41, RingOf(7, 31, 41), 4, 31, 41)]) with
         {
-            Holder = Holder(RingOf(8, 11, 21), 11, 21),
+            Holder = CreateGrant(RingOf(8, 11, 21), 11, 21),
             TieBreaker = new WitnessTieBreaker(TieBreakerKind.Highest, []),
         };
 
-        Assert.Equal(RingOf(8, 11, 21), WitnessRule.Decide(picture, At(0)).Ring);
+        Assert.Equal(RingOf(8, 11, 21), WitnessRule.Decide(snapshot, At(0)).Ring);
     }
 
     [Fact]
-    public void A_decision_waits_for_a_half_that_has_not_reported_its_new_view_but_not_for_ever()
+    public void Decision_waits_until_the_report_timeout_for_a_half_that_has_not_reported_its_new_view()
     {
         var old = RingOf(4, 11, 21, 31, 41);
-        var picture = Picture(Split, [.. All(4, 8, [31, 41]), Of(11, old, 4, 11, 21, 31, 41), Of(21, old, 4, 11, 21, 31, 41)]) with { Holder = Holder(old, 11, 21, 31, 41) };
+        var snapshot = CreateSnapshot(FiftyFifty, [.. ReportsOfAll(4, 8, [31, 41]), CreateReport(11, old, 4, 11, 21, 31, 41), CreateReport(21, old, 4, 11, 21, 31, 41)]) with { Holder = CreateGrant(old, 11, 21, 31, 41) };
 
-        var early = WitnessRule.Decide(picture, At(0.2));
-        var late = WitnessRule.Decide(picture, At(0.25));
+        var early = WitnessRule.Decide(snapshot, At(0.2));
+        var late = WitnessRule.Decide(snapshot, At(0.25));
 
         Assert.True(early.IsAwaitingReports);
         Assert.Contains("nodes 1, 2", early.Reason, StringComparison.Ordinal);
@@ -165,12 +165,12 @@ public class WitnessRuleTests
     [InlineData(21, TieBreakerKind.Highest, 0)]
     [InlineData(21, TieBreakerKind.Lowest, 0.25)]
     [InlineData(11, TieBreakerKind.Highest, 0.25)]
-    public void The_survivor_of_two_waits_for_a_machine_without_power_only_where_its_word_could_turn_the_choice(int survivor, TieBreakerKind kind, double wait)
+    public void Survivor_waits_for_a_powered_off_peer_only_if_its_report_could_change_the_decision(int survivor, TieBreakerKind kind, double wait)
     {
-        var picture = AfterPowerOff(survivor, HeuristicsResult.None, HeuristicsResult.None) with { TieBreaker = new WitnessTieBreaker(kind, []) };
+        var snapshot = AfterPowerOff(survivor, HeuristicsResult.None, HeuristicsResult.None) with { TieBreaker = new WitnessTieBreaker(kind, []) };
 
-        Assert.Equal(wait > 0, WitnessRule.Decide(picture, At(0)).IsAwaitingReports);
-        Assert.Equal(RingOf(8, survivor), WitnessRule.Decide(picture, At(wait)).Ring);
+        Assert.Equal(wait > 0, WitnessRule.Decide(snapshot, At(0)).IsAwaitingReports);
+        Assert.Equal(RingOf(8, survivor), WitnessRule.Decide(snapshot, At(wait)).Ring);
     }
 
     [Theory]
@@ -179,137 +179,137 @@ public class WitnessRuleTests
     [InlineData(Heuristics.Failed, Heuristics.Failed, 0.25)]
     [InlineData(Heuristics.Running, Heuristics.Passed, 0.25)]
     [InlineData(Heuristics.None, Heuristics.Failed, 0.25)]
-    public void A_survivor_whose_heuristics_have_not_passed_waits_for_a_partner_that_may_be_better_off(Heuristics own, Heuristics partners, double wait)
+    public void Survivor_whose_heuristics_have_not_passed_waits_for_a_peer_that_may_score_higher(Heuristics survivorHeuristics, Heuristics peerHeuristics, double wait)
     {
-        var picture = AfterPowerOff(11, (HeuristicsResult)own, (HeuristicsResult)partners);
+        var snapshot = AfterPowerOff(11, (HeuristicsResult)survivorHeuristics, (HeuristicsResult)peerHeuristics);
 
-        Assert.Equal(wait > 0, WitnessRule.Decide(picture, At(0)).IsAwaitingReports);
-        Assert.Equal(RingOf(8, 11), WitnessRule.Decide(picture, At(wait)).Ring);
+        Assert.Equal(wait > 0, WitnessRule.Decide(snapshot, At(0)).IsAwaitingReports);
+        Assert.Equal(RingOf(8, 11), WitnessRule.Decide(snapshot, At(wait)).Ring);
     }
 
     [Fact]
-    public void A_node_that_is_on_its_way_into_the_best_view_is_not_refused_in_its_old_one()
+    public void Node_that_is_joining_the_best_view_is_not_refused_based_on_its_old_view()
     {
-        var picture = Picture(Last, [Of(11, RingOf(8, 11, 21, 31), 4, 11, 21, 31), Of(21, RingOf(4, 11, 21), 4, 11, 21)]);
+        var snapshot = CreateSnapshot(LastManStanding, [CreateReport(11, RingOf(8, 11, 21, 31), 4, 11, 21, 31), CreateReport(21, RingOf(4, 11, 21), 4, 11, 21)]);
 
-        Assert.True(WitnessRule.Decide(picture, At(0.2)).IsAwaitingReports);
-        Assert.Equal(8UL, WitnessRule.Decide(picture, At(0.25)).Ring?.Sequence);
+        Assert.True(WitnessRule.Decide(snapshot, At(0.2)).IsAwaitingReports);
+        Assert.Equal(8UL, WitnessRule.Decide(snapshot, At(0.25)).Ring?.Sequence);
     }
 
     [Fact]
-    public void Nobody_is_certain_of_the_votes_while_a_node_that_is_not_heard_of_could_have_joined_the_other_part()
+    public void Decision_waits_while_a_silent_node_could_have_joined_the_other_partition()
     {
         // Node 1 of three was absent. Nodes 2 and 3 have lost contact, and node 3 could have formed a view with node 1.
         var old = RingOf(4, 21, 31);
-        var picture = Picture(Last, [Of(21, RingOf(8, 21), 3, 21), Of(31, old, 3, 21, 31)]) with { Holder = Holder(old, 21, 31) };
+        var snapshot = CreateSnapshot(LastManStanding, [CreateReport(21, RingOf(8, 21), 3, 21), CreateReport(31, old, 3, 21, 31)]) with { Holder = CreateGrant(old, 21, 31) };
 
-        Assert.True(WitnessRule.Decide(picture, At(0)).IsAwaitingReports);
+        Assert.True(WitnessRule.Decide(snapshot, At(0)).IsAwaitingReports);
     }
 
     [Fact]
-    public void A_decision_waits_for_heuristics_that_run()
+    public void Decision_waits_for_running_heuristics()
     {
-        var reports = All(4, 2, [11, 21], [31, 41]).Select(report => report.Node.Value == 4 ? report with { Heuristics = HeuristicsResult.Running } : report);
+        var reports = ReportsOfAll(4, 2, [11, 21], [31, 41]).Select(report => report.Node.Value == 4 ? report with { Heuristics = HeuristicsResult.Running } : report);
 
-        Assert.True(WitnessRule.Decide(Picture(Split, reports), At(1)).IsAwaitingReports);
-        Assert.Equal(2UL, WitnessRule.Decide(Picture(Split, reports), At(2)).Ring?.Sequence);
+        Assert.True(WitnessRule.Decide(CreateSnapshot(FiftyFifty, reports), At(1)).IsAwaitingReports);
+        Assert.Equal(2UL, WitnessRule.Decide(CreateSnapshot(FiftyFifty, reports), At(2)).Ring?.Sequence);
     }
 
     [Fact]
-    public void The_last_node_that_reaches_the_witness_goes_on()
+    public void With_lms_the_last_node_that_reaches_the_witness_gets_the_votes()
     {
-        Assert.Equal(RingOf(2, 31), WitnessRule.Decide(Picture(Last, All(5, 2, [31])), At(10)).Ring);
+        Assert.Equal(RingOf(2, 31), WitnessRule.Decide(CreateSnapshot(LastManStanding, ReportsOfAll(5, 2, [31])), At(10)).Ring);
     }
 
     [Fact]
-    public void The_larger_part_wins_in_last_man_standing_before_the_tie_breaker()
+    public void With_lms_the_larger_partition_outranks_the_tie_breaker()
     {
-        Assert.Equal(3UL, WitnessRule.Decide(Picture(Last, All(5, 2, [11, 21], [31, 41, 51])), At(10)).Ring?.Sequence);
+        Assert.Equal(3UL, WitnessRule.Decide(CreateSnapshot(LastManStanding, ReportsOfAll(5, 2, [11, 21], [31, 41, 51])), At(10)).Ring?.Sequence);
     }
 
     [Fact]
-    public void Better_heuristics_win_in_last_man_standing_before_size()
+    public void With_lms_better_heuristics_outrank_partition_size()
     {
-        var reports = All(5, 2, [11], [21, 31, 41, 51]).Select(report => report with { Heuristics = report.Node.Value == 1 ? HeuristicsResult.Passed : HeuristicsResult.Failed });
+        var reports = ReportsOfAll(5, 2, [11], [21, 31, 41, 51]).Select(report => report with { Heuristics = report.Node.Value == 1 ? HeuristicsResult.Passed : HeuristicsResult.Failed });
 
-        Assert.Equal(2UL, WitnessRule.Decide(Picture(Last, reports), At(10)).Ring?.Sequence);
+        Assert.Equal(2UL, WitnessRule.Decide(CreateSnapshot(LastManStanding, reports), At(10)).Ring?.Sequence);
     }
 
     [Fact]
-    public void A_larger_part_does_not_take_the_votes_from_a_smaller_one_that_has_them()
+    public void Larger_partition_does_not_take_the_votes_from_a_smaller_grant_holder()
     {
-        var picture = Picture(Last, All(5, 8, [11, 21], [32, 42, 52])) with { Holder = Holder(RingOf(8, 11, 21), 11, 21) };
+        var snapshot = CreateSnapshot(LastManStanding, ReportsOfAll(5, 8, [11, 21], [32, 42, 52])) with { Holder = CreateGrant(RingOf(8, 11, 21), 11, 21) };
 
-        Assert.Equal(8UL, WitnessRule.Decide(picture, At(10)).Ring?.Sequence);
+        Assert.Equal(8UL, WitnessRule.Decide(snapshot, At(10)).Ring?.Sequence);
     }
 
     [Fact]
-    public void A_ring_that_a_member_has_left_gets_nothing()
+    public void Ring_that_a_member_has_left_gets_no_votes()
     {
-        var picture = Picture(Last, [Of(11, RingOf(4, 11, 21), 3, 11, 21), Of(21, RingOf(6, 21, 31), 3, 21, 31), Of(31, RingOf(6, 21, 31), 3, 21, 31)]);
+        var snapshot = CreateSnapshot(LastManStanding, [CreateReport(11, RingOf(4, 11, 21), 3, 11, 21), CreateReport(21, RingOf(6, 21, 31), 3, 21, 31), CreateReport(31, RingOf(6, 21, 31), 3, 21, 31)]);
 
-        Assert.Equal(RingOf(6, 21, 31), WitnessRule.Decide(picture, At(10)).Ring);
+        Assert.Equal(RingOf(6, 21, 31), WitnessRule.Decide(snapshot, At(10)).Ring);
     }
 
     [Theory]
-    [InlineData(Split)]
-    [InlineData(Last)]
-    public void However_the_nodes_are_parted_and_whoever_reaches_the_witness_exactly_one_part_gets_the_votes_or_none_may(WitnessAlgorithm algorithm)
+    [InlineData(FiftyFifty)]
+    [InlineData(LastManStanding)]
+    public void For_every_split_exactly_one_partition_gets_the_votes_if_any_is_eligible(WitnessAlgorithm algorithm)
     {
         for (var nodes = 2; nodes <= 6; nodes++)
         {
-            foreach (var parts in Partitions(nodes))
+            foreach (var partitions in Partitions(nodes))
             {
                 for (var reached = 0; reached < 1 << nodes; reached++)
                 {
-                    var reports = All(nodes, 2, parts).Where(report => (reached >> (report.Node.Value - 1) & 1) == 1).ToArray();
-                    var decision = WitnessRule.Decide(Picture(algorithm, reports), At(10));
-                    var may = parts.Where(part => part.Any(member => reports.Any(report => report.Incarnation == (ulong)member)))
-                        .Where(part => algorithm is Last || part.Length * 2 >= nodes).ToArray();
+                    var reports = ReportsOfAll(nodes, 2, partitions).Where(report => (reached >> (report.Node.Value - 1) & 1) == 1).ToArray();
+                    var decision = WitnessRule.Decide(CreateSnapshot(algorithm, reports), At(10));
+                    var eligible = partitions.Where(partition => partition.Any(member => reports.Any(report => report.Incarnation == (ulong)member)))
+                        .Where(partition => algorithm is LastManStanding || partition.Length * 2 >= nodes).ToArray();
 
-                    Assert.Equal(may.Length > 0, decision.Ring is not null);
+                    Assert.Equal(eligible.Length > 0, decision.Ring is not null);
                     if (decision.Ring is not { } ring) continue;
-                    var winner = parts[(int)ring.Sequence - 2];
-                    Assert.Contains(winner, may);
-                    if (algorithm is Last) Assert.Equal(may.Max(part => part.Length), winner.Length);
-                    else Assert.True(winner.Length * 2 > nodes || may.All(part => part.Length * 2 == nodes));
+                    var winner = partitions[(int)ring.Sequence - 2];
+                    Assert.Contains(winner, eligible);
+                    if (algorithm is LastManStanding) Assert.Equal(eligible.Max(partition => partition.Length), winner.Length);
+                    else Assert.True(winner.Length * 2 > nodes || eligible.All(partition => partition.Length * 2 == nodes));
                 }
             }
         }
     }
 
     /// <summary>Creates a snapshot in which nodes 1 and 2 held the votes. The survivor reports at second 0 that it is alone. The other node has lost power, and its session is still open with its last report.</summary>
-    private static WitnessSnapshot AfterPowerOff(int survivor, HeuristicsResult own, HeuristicsResult partners)
+    private static WitnessSnapshot AfterPowerOff(int survivor, HeuristicsResult survivorHeuristics, HeuristicsResult peerHeuristics)
     {
         var old = RingOf(4, 11, 21);
         var dead = survivor == 11 ? 21 : 11;
-        return Picture(Split, [Of(survivor, RingOf(8, survivor), 2, survivor) with { Heuristics = own }, Of(dead, old, 2, 11, 21) with { Heuristics = partners }]) with
+        return CreateSnapshot(FiftyFifty, [CreateReport(survivor, RingOf(8, survivor), 2, survivor) with { Heuristics = survivorHeuristics }, CreateReport(dead, old, 2, 11, 21) with { Heuristics = peerHeuristics }]) with
         {
-            Holder = Holder(old, 11, 21),
-            Outstanding = [Answer(11, old, 12, 11, 21), Answer(21, old, 12, 11, 21)],
+            Holder = CreateGrant(old, 11, 21),
+            Outstanding = [CreateOutstandingGrant(11, old, 12, 11, 21), CreateOutstandingGrant(21, old, 12, 11, 21)],
         };
     }
 
-    /// <summary>Enumerates all ways to split nodes 1 to n into partitions. Members are encoded as in <see cref="Reports.RingOf"/>.</summary>
+    /// <summary>Enumerates all ways to split nodes 1 to n into partitions. Members are encoded as in <see cref="WitnessTestReports.RingOf"/>.</summary>
     private static IEnumerable<int[][]> Partitions(int nodes)
     {
-        IEnumerable<List<List<int>>> Extend(List<List<int>> parts, int node)
+        IEnumerable<List<List<int>>> Extend(List<List<int>> partitions, int node)
         {
             if (node > nodes)
             {
-                yield return parts;
+                yield return partitions;
                 yield break;
             }
 
-            for (var at = 0; at <= parts.Count; at++)
+            for (var at = 0; at <= partitions.Count; at++)
             {
-                List<List<int>> next = [.. parts.Select(part => part.ToList())];
-                if (at == parts.Count) next.Add([]);
+                List<List<int>> next = [.. partitions.Select(partition => partition.ToList())];
+                if (at == partitions.Count) next.Add([]);
                 next[at].Add((node * 10) + 1);
-                foreach (var whole in Extend(next, node + 1)) yield return whole;
+                foreach (var complete in Extend(next, node + 1)) yield return complete;
             }
         }
 
-        return Extend([], 1).Select(parts => parts.Select(part => part.ToArray()).ToArray());
+        return Extend([], 1).Select(partitions => partitions.Select(partition => partition.ToArray()).ToArray());
     }
 }

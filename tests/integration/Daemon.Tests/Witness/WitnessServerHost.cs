@@ -20,14 +20,14 @@ internal sealed class WitnessServerHost : IAsyncDisposable
     private readonly string _folder;
     private readonly TestAuthority _authority;
     private readonly List<GrpcChannel> _channels = [];
-    private readonly CancellationTokenSource _ends;
+    private readonly CancellationTokenSource _stop;
     private readonly WitnessStore _store;
     private readonly Task _running;
     private readonly GrpcServer _server;
 
-    private WitnessServerHost(WitnessStore store, Task running, GrpcServer server, string folder, TestAuthority authority, CancellationTokenSource ends)
+    private WitnessServerHost(WitnessStore store, Task running, GrpcServer server, string folder, TestAuthority authority, CancellationTokenSource stop)
     {
-        (_store, _running, _server, _folder, _authority, _ends) = (store, running, server, folder, authority, ends);
+        (_store, _running, _server, _folder, _authority, _stop) = (store, running, server, folder, authority, stop);
         Port = new Uri(server.Addresses.Single()).Port;
     }
 
@@ -42,39 +42,39 @@ internal sealed class WitnessServerHost : IAsyncDisposable
         var authority = new TestAuthority();
         authority.WriteAuthority(Path.Combine(folder, "ca.pem"));
         authority.WriteServer(folder, "witness", IPAddress.Loopback);
-        var files = Files(folder, "witness");
+        var files = TlsFilesFor(folder, "witness");
         var configuration = new WitnessServerConfiguration(new IPEndPoint(IPAddress.Loopback, 0), files, clusters.Length == 0 ? null : clusters);
         var store = WitnessStore.Open(Path.Combine(folder, "state"));
         var loop = new WitnessLoop(store, new MonotonicClock(), NullLogger.Instance);
-        var ends = new CancellationTokenSource();
-        var running = loop.RunAsync(ends.Token);
+        var stop = new CancellationTokenSource();
+        var running = loop.RunAsync(stop.Token);
         var errors = new UnexpectedErrors();
         var settings = new GrpcServerSettings
         {
-            LoggerFactory = DefectLog.Create(errors),
+            LoggerFactory = UnexpectedErrorLogger.Create(errors),
             Tls = new TlsListener(configuration.Listen, TlsCredentials.Load(files)),
             Options = new GrpcServerOptions { MaxReceiveBytes = WitnessCodec.MessageBytesMax },
         };
         var server = await GrpcServer.StartAsync(settings, map => map.MapGrpcService(new WitnessApi(configuration, loop, new RefusalLog(NullLogger.Instance))), CancellationToken.None);
-        return new WitnessServerHost(store, running, server, folder, authority, ends) { Errors = errors };
+        return new WitnessServerHost(store, running, server, folder, authority, stop) { Errors = errors };
     }
 
     /// <summary>Makes a cluster's saved state unreadable by creating a directory at the path of its state file.</summary>
-    public void Spoil(string cluster) => Directory.CreateDirectory(Path.Combine(_folder, "state", $"cluster-{cluster}.0"));
+    public void MakeStateUnreadable(string cluster) => Directory.CreateDirectory(Path.Combine(_folder, "state", $"cluster-{cluster}.0"));
 
     /// <summary>Issues a node certificate from this witness's CA and returns its files.</summary>
-    public TlsFiles Issue(string cluster, string node)
+    public TlsFiles IssueCertificate(string cluster, string node)
     {
         _authority.WriteNode(_folder, node, cluster, node);
-        return Files(_folder, node);
+        return TlsFilesFor(_folder, node);
     }
 
     /// <summary>Issues a node certificate from an unrelated CA and returns its files. The node still trusts this witness's CA.</summary>
-    public TlsFiles IssueByStranger(string node)
+    public TlsFiles IssueUntrustedCertificate(string node)
     {
-        using var stranger = new TestAuthority("somebody else");
-        stranger.WriteNode(_folder, "stranger", Cluster, node);
-        return Files(_folder, "stranger");
+        using var untrustedAuthority = new TestAuthority("somebody else");
+        untrustedAuthority.WriteNode(_folder, "stranger", Cluster, node);
+        return TlsFilesFor(_folder, "stranger");
     }
 
     public WitnessService.WitnessServiceClient Connect(TlsFiles files)
@@ -109,16 +109,16 @@ internal sealed class WitnessServerHost : IAsyncDisposable
     {
         foreach (var channel in _channels) channel.Dispose();
         await _server.DisposeAsync();
-        await _ends.CancelAsync();
+        await _stop.CancelAsync();
         await _running;
-        _ends.Dispose();
+        _stop.Dispose();
         _store.Dispose();
         _authority.Dispose();
         Directory.Delete(_folder, recursive: true);
         Errors.ThrowIfAny();
     }
 
-    private static TlsFiles Files(string folder, string name) => new()
+    private static TlsFiles TlsFilesFor(string folder, string name) => new()
     {
         Authorities = Path.Combine(folder, "ca.pem"),
         Certificate = Path.Combine(folder, $"{name}.pem"),

@@ -13,64 +13,64 @@ namespace Membership.Daemon.Tests.Witness;
 /// <summary>Tests the witness over real TCP and mutual TLS: which clients it accepts, how it responds, and how it handles invalid input.</summary>
 public sealed class WitnessServerTests
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(20);
 
     [Fact]
-    public async Task A_node_with_its_certificate_gets_the_votes_once_the_lease_of_an_unknown_past_is_over()
+    public async Task Authenticated_node_gets_the_votes_after_the_startup_wait_for_unknown_grants()
     {
         await using var witness = await StartAsync();
-        using var session = Open(witness, "n1", Hello());
+        using var session = OpenSession(witness, "n1", Hello());
 
-        var answers = new List<WitnessAnswer>();
-        for (ulong number = 1; answers.Count == 0 || answers[^1].Verdict != WitnessVerdict.Granted; number++)
+        var responses = new List<WitnessAnswer>();
+        for (ulong number = 1; responses.Count == 0 || responses[^1].Verdict != WitnessVerdict.Granted; number++)
         {
             await session.RequestStream.WriteAsync(new WitnessRequest { Report = Report(number) });
-            answers.Add(await NextAsync(session));
+            responses.Add(await NextResponseAsync(session));
             await Task.Delay(100);
         }
 
-        Assert.Equal(WitnessVerdict.Wait, answers[0].Verdict);
-        Assert.Equal((1UL, 1000u), (answers[^1].Epoch, answers[^1].LeaseMs));
+        Assert.Equal(WitnessVerdict.Wait, responses[0].Verdict);
+        Assert.Equal((1UL, 1000u), (responses[^1].Epoch, responses[^1].LeaseMs));
     }
 
     [Fact]
-    public async Task A_cluster_whose_file_cannot_be_read_is_refused_and_the_others_are_served()
+    public async Task Cluster_with_an_unreadable_state_file_is_rejected_and_other_clusters_are_served()
     {
         await using var witness = await StartAsync();
-        witness.Spoil("other");
-        using var refused = witness.Connect(witness.Issue("other", "n1")).Session();
+        witness.MakeStateUnreadable("other");
+        using var refused = witness.Connect(witness.IssueCertificate("other", "n1")).Session();
         var hello = Hello();
         hello.Cluster = "other";
         await refused.RequestStream.WriteAsync(new WitnessRequest { Hello = hello });
 
-        var refusal = await EndAsync(refused);
-        using var session = Open(witness, "n1", Hello());
+        var refusal = await ReadUntilErrorAsync(refused);
+        using var session = OpenSession(witness, "n1", Hello());
         await session.RequestStream.WriteAsync(new WitnessRequest { Report = Report(1) });
 
         Assert.Contains("cluster-other.0", refusal.Status.Detail, StringComparison.Ordinal);
-        Assert.Equal(WitnessVerdict.Wait, (await NextAsync(session)).Verdict);
+        Assert.Equal(WitnessVerdict.Wait, (await NextResponseAsync(session)).Verdict);
     }
 
     [Theory]
     [InlineData("web", "n2", "n1", StatusCode.PermissionDenied, "membership://web/node/n1")]
     [InlineData("other", "n1", "n1", StatusCode.PermissionDenied, "membership://web/node/n1")]
-    public async Task A_certificate_of_another_node_or_cluster_is_refused_with_the_name_it_would_need(string cluster, string node, string claimed, StatusCode code, string named)
+    public async Task Certificate_of_another_node_or_cluster_is_rejected_with_the_required_name(string cluster, string node, string claimed, StatusCode code, string expectedName)
     {
         await using var witness = await StartAsync();
-        using var session = witness.Connect(witness.Issue(cluster, node)).Session();
+        using var session = witness.Connect(witness.IssueCertificate(cluster, node)).Session();
         await session.RequestStream.WriteAsync(new WitnessRequest { Hello = Hello(1, claimed) });
 
-        var refusal = await EndAsync(session);
+        var refusal = await ReadUntilErrorAsync(session);
 
         Assert.Equal(code, refusal.StatusCode);
-        Assert.Contains(named, refusal.Status.Detail, StringComparison.Ordinal);
+        Assert.Contains(expectedName, refusal.Status.Detail, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_certificate_of_another_authority_fails_the_handshake()
+    public async Task Certificate_from_an_untrusted_CA_fails_the_handshake()
     {
         await using var witness = await StartAsync();
-        using var session = witness.Connect(witness.IssueByStranger("n1")).Session();
+        using var session = witness.Connect(witness.IssueUntrustedCertificate("n1")).Session();
 
         var refusal = await Assert.ThrowsAsync<RpcException>(async () =>
         {
@@ -84,20 +84,20 @@ public sealed class WitnessServerTests
     }
 
     [Fact]
-    public async Task Without_a_certificate_or_with_an_older_TLS_nobody_gets_in()
+    public async Task Client_without_a_certificate_is_rejected_with_TLS_1_3_and_TLS_1_2()
     {
         await using var witness = await StartAsync();
-        Assert.False(await GetsInAsync(witness, SslProtocols.Tls13));
-        Assert.False(await GetsInAsync(witness, SslProtocols.Tls12));
+        Assert.False(await CanConnectWithoutCertificateAsync(witness, SslProtocols.Tls13));
+        Assert.False(await CanConnectWithoutCertificateAsync(witness, SslProtocols.Tls12));
     }
 
     [Fact]
-    public async Task Only_clusters_of_the_configuration_are_served_and_only_by_their_algorithm()
+    public async Task Cluster_is_rejected_if_it_requests_another_algorithm_than_the_witness_allows()
     {
         await using var witness = await StartAsync(new WitnessedCluster("db", null), new WitnessedCluster(Cluster, WitnessAlgorithm.LastManStanding));
-        using var session = Open(witness, "n1", Hello());
+        using var session = OpenSession(witness, "n1", Hello());
 
-        var refusal = await EndAsync(session);
+        var refusal = await ReadUntilErrorAsync(session);
 
         Assert.Equal(StatusCode.PermissionDenied, refusal.StatusCode);
         Assert.Contains("lms", refusal.Status.Detail, StringComparison.Ordinal);
@@ -121,17 +121,17 @@ public sealed class WitnessServerTests
 
     [Theory]
     [MemberData(nameof(BadHellos))]
-    public async Task A_hello_that_makes_no_sense_is_refused_by_name(string word, Action<WitnessHello> spoil)
+    public async Task Invalid_hello_is_rejected_with_the_name_of_the_invalid_field(string expectedText, Action<WitnessHello> corrupt)
     {
         await using var witness = await StartAsync();
         var hello = Hello();
-        spoil(hello);
-        using var session = Open(witness, "n1", hello);
+        corrupt(hello);
+        using var session = OpenSession(witness, "n1", hello);
 
-        var refusal = await EndAsync(session);
+        var refusal = await ReadUntilErrorAsync(session);
 
         Assert.Equal(StatusCode.InvalidArgument, refusal.StatusCode);
-        Assert.Contains(word, refusal.Status.Detail, StringComparison.Ordinal);
+        Assert.Contains(expectedText, refusal.Status.Detail, StringComparison.Ordinal);
         Assert.DoesNotContain('\u001b', refusal.Status.Detail);
     }
 
@@ -151,73 +151,73 @@ public sealed class WitnessServerTests
 
     [Theory]
     [MemberData(nameof(BadReports))]
-    public async Task A_report_that_makes_no_sense_ends_its_session_and_no_other(Action<WitnessReport> spoil)
+    public async Task Invalid_report_ends_only_its_own_session(Action<WitnessReport> corrupt)
     {
         await using var witness = await StartAsync();
-        using var good = Open(witness, "n2", Hello(2, "n2"));
-        using var bad = Open(witness, "n1", Hello());
+        using var good = OpenSession(witness, "n2", Hello(2, "n2"));
+        using var bad = OpenSession(witness, "n1", Hello());
         var report = Report(1);
-        spoil(report);
+        corrupt(report);
         await bad.RequestStream.WriteAsync(new WitnessRequest { Report = report });
 
-        Assert.Equal(StatusCode.InvalidArgument, (await EndAsync(bad)).StatusCode);
+        Assert.Equal(StatusCode.InvalidArgument, (await ReadUntilErrorAsync(bad)).StatusCode);
         await good.RequestStream.WriteAsync(new WitnessRequest { Report = Report(1, 2) });
-        Assert.Equal(1UL, (await NextAsync(good)).Number);
+        Assert.Equal(1UL, (await NextResponseAsync(good)).Number);
     }
 
     [Fact]
-    public async Task A_session_that_does_not_begin_with_a_hello_or_says_it_twice_is_refused()
+    public async Task Session_with_a_missing_or_repeated_hello_is_rejected()
     {
         await using var witness = await StartAsync();
-        using var first = witness.Connect(witness.Issue(Cluster, "n1")).Session();
+        using var first = witness.Connect(witness.IssueCertificate(Cluster, "n1")).Session();
         await first.RequestStream.WriteAsync(new WitnessRequest { Report = Report(1) });
-        Assert.Equal(StatusCode.InvalidArgument, (await EndAsync(first)).StatusCode);
+        Assert.Equal(StatusCode.InvalidArgument, (await ReadUntilErrorAsync(first)).StatusCode);
 
-        using var second = Open(witness, "n1", Hello());
+        using var second = OpenSession(witness, "n1", Hello());
         await second.RequestStream.WriteAsync(new WitnessRequest { Hello = Hello() });
-        Assert.Equal(StatusCode.InvalidArgument, (await EndAsync(second)).StatusCode);
+        Assert.Equal(StatusCode.InvalidArgument, (await ReadUntilErrorAsync(second)).StatusCode);
     }
 
     [Fact]
     public async Task A_newer_session_of_a_node_ends_the_older_one()
     {
         await using var witness = await StartAsync();
-        using var older = Open(witness, "n1", Hello());
+        using var older = OpenSession(witness, "n1", Hello());
         await older.RequestStream.WriteAsync(new WitnessRequest { Report = Report(1) });
-        await NextAsync(older);
+        await NextResponseAsync(older);
 
-        using var newer = Open(witness, "n1", Hello());
+        using var newer = OpenSession(witness, "n1", Hello());
         await newer.RequestStream.WriteAsync(new WitnessRequest { Report = Report(1) });
-        await NextAsync(newer);
+        await NextResponseAsync(newer);
 
-        Assert.Equal(StatusCode.Aborted, (await EndAsync(older)).StatusCode);
+        Assert.Equal(StatusCode.Aborted, (await ReadUntilErrorAsync(older)).StatusCode);
     }
 
     [Fact]
-    public async Task A_node_that_floods_is_cut_off_and_the_others_are_answered()
+    public async Task Node_that_exceeds_the_rate_limit_is_disconnected_and_other_nodes_are_served()
     {
         await using var witness = await StartAsync();
-        using var good = Open(witness, "n2", Hello(2, "n2"));
-        using var flood = Open(witness, "n1", Hello());
+        using var good = OpenSession(witness, "n2", Hello(2, "n2"));
+        using var flood = OpenSession(witness, "n1", Hello());
         try
         {
             for (ulong number = 1; number <= 10_000; number++) await flood.RequestStream.WriteAsync(new WitnessRequest { Report = Report(number) });
         }
-        catch (Exception over) when (over is RpcException or InvalidOperationException)
+        catch (Exception ended) when (ended is RpcException or InvalidOperationException)
         {
             // The witness ended the session while the node was still sending.
         }
 
-        Assert.Equal(StatusCode.ResourceExhausted, (await EndAsync(flood)).StatusCode);
+        Assert.Equal(StatusCode.ResourceExhausted, (await ReadUntilErrorAsync(flood)).StatusCode);
         await good.RequestStream.WriteAsync(new WitnessRequest { Report = Report(1, 2) });
-        Assert.Equal(1UL, (await NextAsync(good)).Number);
+        Assert.Equal(1UL, (await NextResponseAsync(good)).Number);
     }
 
     [Fact]
-    public async Task A_message_beyond_the_limit_is_refused()
+    public async Task Oversized_message_is_rejected()
     {
         await using var witness = await StartAsync();
-        using var session = witness.Connect(witness.Issue(Cluster, "n1")).Session();
+        using var session = witness.Connect(witness.IssueCertificate(Cluster, "n1")).Session();
         var hello = Hello();
         hello.Cluster = new string('x', 1 << 20);
         try
@@ -229,11 +229,11 @@ public sealed class WitnessServerTests
             // The witness rejected the message before it was sent completely.
         }
 
-        Assert.Equal(StatusCode.ResourceExhausted, (await EndAsync(session)).StatusCode);
+        Assert.Equal(StatusCode.ResourceExhausted, (await ReadUntilErrorAsync(session)).StatusCode);
     }
 
     [Fact]
-    public async Task Bytes_that_are_no_TLS_disturb_nobody()
+    public async Task Random_bytes_on_the_TLS_port_do_not_affect_later_sessions()
     {
         await using var witness = await StartAsync();
         var random = new Random(7);
@@ -246,29 +246,29 @@ public sealed class WitnessServerTests
             await socket.SendAsync(bytes);
         }
 
-        using var session = Open(witness, "n1", Hello());
+        using var session = OpenSession(witness, "n1", Hello());
         await session.RequestStream.WriteAsync(new WitnessRequest { Report = Report(1) });
-        Assert.Equal(1UL, (await NextAsync(session)).Number);
+        Assert.Equal(1UL, (await NextResponseAsync(session)).Number);
     }
 
-    private static AsyncDuplexStreamingCall<WitnessRequest, WitnessAnswer> Open(WitnessServerHost witness, string node, WitnessHello hello)
+    private static AsyncDuplexStreamingCall<WitnessRequest, WitnessAnswer> OpenSession(WitnessServerHost witness, string node, WitnessHello hello)
     {
-        var session = witness.Connect(witness.Issue(Cluster, node)).Session();
-        session.RequestStream.WriteAsync(new WitnessRequest { Hello = hello }).Wait(Limit);
+        var session = witness.Connect(witness.IssueCertificate(Cluster, node)).Session();
+        session.RequestStream.WriteAsync(new WitnessRequest { Hello = hello }).Wait(ResponseTimeout);
         return session;
     }
 
-    private static async Task<WitnessAnswer> NextAsync(AsyncDuplexStreamingCall<WitnessRequest, WitnessAnswer> session)
+    private static async Task<WitnessAnswer> NextResponseAsync(AsyncDuplexStreamingCall<WitnessRequest, WitnessAnswer> session)
     {
-        using var limit = new CancellationTokenSource(Limit);
+        using var limit = new CancellationTokenSource(ResponseTimeout);
         Assert.True(await session.ResponseStream.MoveNext(limit.Token));
         return session.ResponseStream.Current;
     }
 
     /// <summary>Reads responses until the witness ends the session, and returns the resulting error.</summary>
-    private static async Task<RpcException> EndAsync(AsyncDuplexStreamingCall<WitnessRequest, WitnessAnswer> session)
+    private static async Task<RpcException> ReadUntilErrorAsync(AsyncDuplexStreamingCall<WitnessRequest, WitnessAnswer> session)
     {
-        using var limit = new CancellationTokenSource(Limit);
+        using var limit = new CancellationTokenSource(ResponseTimeout);
         return await Assert.ThrowsAsync<RpcException>(async () =>
         {
             while (await session.ResponseStream.MoveNext(limit.Token))
@@ -277,12 +277,12 @@ public sealed class WitnessServerTests
         });
     }
 
-    private static async Task<bool> GetsInAsync(WitnessServerHost witness, SslProtocols protocol)
+    private static async Task<bool> CanConnectWithoutCertificateAsync(WitnessServerHost witness, SslProtocols protocol)
     {
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await socket.ConnectAsync("127.0.0.1", witness.Port);
         await using var stream = new SslStream(new NetworkStream(socket));
-        using var limit = new CancellationTokenSource(Limit);
+        using var limit = new CancellationTokenSource(ResponseTimeout);
         try
         {
             await stream.AuthenticateAsClientAsync(

@@ -8,15 +8,15 @@ public class WitnessSimulationTests(ITestOutputHelper output)
     private const int Seeds = 150;
 
     [Fact]
-    public void No_two_sides_without_a_common_member_ever_believe_in_the_votes_at_the_same_time()
+    public void Disjoint_partitions_never_hold_the_witness_votes_at_the_same_time()
     {
         var grants = 0;
         for (var seed = 1; seed <= Seeds; seed++)
         {
-            var world = new WitnessWorld(seed);
-            world.Run();
-            Assert.True(world.Violation is null, $"seed {seed}: {world.Violation}");
-            grants += world.Grants;
+            var simulation = new WitnessSimulation(seed);
+            simulation.Run();
+            Assert.True(simulation.Violation is null, $"seed {seed}: {simulation.Violation}");
+            grants += simulation.Grants;
         }
 
         output.WriteLine($"{Seeds} seeds, {grants} grants accepted by nodes");
@@ -24,15 +24,15 @@ public class WitnessSimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Nobody_gets_the_votes_who_does_not_know_the_terms_in_force()
+    public void Partition_that_lacks_the_committed_voting_configuration_never_gets_the_votes()
     {
         var changes = 0;
         for (var seed = 2001; seed <= 2000 + Seeds; seed++)
         {
-            var world = new WitnessWorld(seed, losesDisk: false);
-            world.Run();
-            Assert.True(world.TermsViolation is null, $"seed {seed}: {world.TermsViolation}");
-            changes += world.Changes;
+            var simulation = new WitnessSimulation(seed, losesDisk: false);
+            simulation.Run();
+            Assert.True(simulation.VotingViolation is null, $"seed {seed}: {simulation.VotingViolation}");
+            changes += simulation.CommittedChanges;
         }
 
         output.WriteLine($"{Seeds} seeds, {changes} changes");
@@ -40,25 +40,25 @@ public class WitnessSimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Epochs_rise_with_each_decision_even_when_the_disk_of_the_witness_is_lost()
+    public void Grant_epochs_increase_even_when_the_witness_loses_its_saved_state()
     {
         for (var seed = 1001; seed <= 1030; seed++)
         {
-            var world = new WitnessWorld(seed);
-            world.Run();
-            Assert.True(world.EpochViolation is null, $"seed {seed}: {world.EpochViolation}");
+            var simulation = new WitnessSimulation(seed);
+            simulation.Run();
+            Assert.True(simulation.EpochViolation is null, $"seed {seed}: {simulation.EpochViolation}");
         }
     }
 
     [Fact]
-    public void In_a_calm_world_one_side_gets_the_votes_within_the_lease()
+    public void Cluster_gets_the_witness_votes_after_all_faults_stop()
     {
         for (var seed = 1; seed <= 40; seed++)
         {
-            var world = new WitnessWorld(seed);
-            world.Run();
-            world.Calm();
-            Assert.True(world.SomebodyBelieves, $"seed {seed}: no node has the witness's votes after the faults have stopped");
+            var simulation = new WitnessSimulation(seed);
+            simulation.Run();
+            simulation.RunWithoutFaults();
+            Assert.True(simulation.AnyNodeHasGrant, $"seed {seed}: no node has the witness's votes after the faults have stopped");
         }
     }
 }

@@ -3,7 +3,7 @@ using Membership.Daemon.State;
 using Membership.Daemon.Witness.Server;
 using Membership.Links;
 using Membership.Witness;
-using static Membership.Daemon.Tests.Witness.Reports;
+using static Membership.Daemon.Tests.Witness.WitnessTestReports;
 
 namespace Membership.Daemon.Tests.Witness;
 
@@ -13,29 +13,29 @@ public sealed class WitnessStoreTests : IDisposable
     private readonly string _path = Directory.CreateTempSubdirectory("witness-store.").FullName;
 
     [Fact]
-    public void The_newest_grant_is_read_again()
+    public void Latest_grant_is_loaded_after_reopening_the_store()
     {
         using (var store = WitnessStore.Open(_path))
         {
-            store.Save("web", Record(4));
-            store.Save("web", Record(5));
+            store.Save("web", CreateRecord(4));
+            store.Save("web", CreateRecord(5));
         }
 
-        using var again = WitnessStore.Open(_path);
-        var read = again.Load("web", out var warning);
+        using var reopened = WitnessStore.Open(_path);
+        var read = reopened.Load("web", out var warning);
 
         Assert.Null(warning);
         Assert.Equal((5UL, RingOf(8, 11, 21)), (read?.Epoch ?? 0, read?.Ring ?? default));
         Assert.Equal(Identities(11, 21), read?.Members);
         Assert.Equal(TimeSpan.FromSeconds(8), read?.Hold);
-        Assert.Null(again.Load("other", out _));
+        Assert.Null(reopened.Load("other", out _));
     }
 
     [Fact]
-    public void Who_was_without_a_grant_is_read_again()
+    public void Last_grant_that_excluded_each_node_is_saved_and_loaded()
     {
         using var store = WitnessStore.Open(_path);
-        store.Save("web", Record(5) with { LastGrantElsewhere = new Dictionary<NodeId, ulong> { [new(1)] = 3, [new(2)] = 5 } });
+        store.Save("web", CreateRecord(5) with { LastGrantElsewhere = new Dictionary<NodeId, ulong> { [new(1)] = 3, [new(2)] = 5 } });
 
         Assert.Equal([new(new(1), 3), new(new(2), 5)], store.Load("web", out _)!.LastGrantElsewhere);
     }
@@ -43,12 +43,12 @@ public sealed class WitnessStoreTests : IDisposable
     [Theory]
     [InlineData("cluster-web.0")]
     [InlineData("cluster-web.1")]
-    public void Any_one_spoiled_file_loses_nothing(string name)
+    public void Grant_survives_corruption_of_either_copy(string name)
     {
         using var store = WitnessStore.Open(_path);
-        store.Save("web", Record(4));
-        store.Save("web", Record(5));
-        Spoil(name);
+        store.Save("web", CreateRecord(4));
+        store.Save("web", CreateRecord(5));
+        Corrupt(name);
 
         var read = store.Load("web", out var warning);
 
@@ -57,12 +57,12 @@ public sealed class WitnessStoreTests : IDisposable
     }
 
     [Fact]
-    public void Two_spoiled_files_are_no_grant_and_a_warning()
+    public void Corruption_of_both_copies_yields_no_grant_and_a_warning()
     {
         using var store = WitnessStore.Open(_path);
-        store.Save("web", Record(4));
-        Spoil("cluster-web.0");
-        Spoil("cluster-web.1");
+        store.Save("web", CreateRecord(4));
+        Corrupt("cluster-web.0");
+        Corrupt("cluster-web.1");
 
         Assert.Null(store.Load("web", out var warning));
         Assert.Contains("full lease", warning, StringComparison.Ordinal);
@@ -72,9 +72,9 @@ public sealed class WitnessStoreTests : IDisposable
     [InlineData(24, 0)]
     [InlineData(16, 9)]
     [InlineData(0, 9)]
-    public void What_older_witnesses_wrote_without_era_or_without_terms_is_read(int missing, ulong era)
+    public void Older_grant_files_without_era_or_voting_number_are_readable(int missing, ulong era)
     {
-        var bytes = WitnessStore.GrantFile.Encode(3, Record(4));
+        var bytes = WitnessStore.GrantFile.Encode(3, CreateRecord(4));
         byte[] older = [.. bytes[..^(missing + SHA256.HashSizeInBytes)]];
 
         Assert.True(WitnessStore.GrantFile.TryDecode([.. older, .. SHA256.HashData(older)], out _, out var read));
@@ -84,14 +84,14 @@ public sealed class WitnessStoreTests : IDisposable
     }
 
     [Fact]
-    public void No_bit_can_change_unnoticed_and_no_length_is_taken_for_another()
+    public void Every_bit_flip_and_truncation_of_a_grant_file_is_detected()
     {
-        var bytes = WitnessStore.GrantFile.Encode(3, Record(4));
+        var bytes = WitnessStore.GrantFile.Encode(3, CreateRecord(4));
         for (var bit = 0; bit < bytes.Length * 8; bit++)
         {
-            var spoiled = (byte[])bytes.Clone();
-            spoiled[bit / 8] ^= (byte)(1 << (bit % 8));
-            Assert.False(WitnessStore.GrantFile.TryDecode(spoiled, out _, out _));
+            var corrupted = (byte[])bytes.Clone();
+            corrupted[bit / 8] ^= (byte)(1 << (bit % 8));
+            Assert.False(WitnessStore.GrantFile.TryDecode(corrupted, out _, out _));
         }
 
         for (var length = 0; length < bytes.Length; length++) Assert.False(WitnessStore.GrantFile.TryDecode(bytes.AsSpan(0, length), out _, out _));
@@ -107,9 +107,9 @@ public sealed class WitnessStoreTests : IDisposable
 
     public void Dispose() => Directory.Delete(_path, recursive: true);
 
-    private static GrantRecord Record(ulong epoch) => new(epoch, RingOf(8, 11, 21), Identities(11, 21), TimeSpan.FromSeconds(8)) { Era = 9, VotingNumber = 7, Settle = TimeSpan.FromSeconds(2) };
+    private static GrantRecord CreateRecord(ulong epoch) => new(epoch, RingOf(8, 11, 21), Identities(11, 21), TimeSpan.FromSeconds(8)) { Era = 9, VotingNumber = 7, Settle = TimeSpan.FromSeconds(2) };
 
-    private void Spoil(string name)
+    private void Corrupt(string name)
     {
         var path = Path.Combine(_path, name);
         var bytes = File.ReadAllBytes(path);

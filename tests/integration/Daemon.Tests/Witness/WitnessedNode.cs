@@ -19,11 +19,11 @@ namespace Membership.Daemon.Tests.Witness;
 /// <summary>Runs node 1 of a two-node cluster on its own, with a real ring thread and the follower that connects to the configured witness.</summary>
 internal sealed class WitnessedNode : IRingObserver, IReservationStore, IAsyncDisposable
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("witnessed-node.");
     private readonly TestAuthority _authority = new();
-    private readonly CancellationTokenSource _ends = new();
+    private readonly CancellationTokenSource _stop = new();
     private readonly string _nodes = string.Concat(Enumerable.Range(1, 2).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:{FreePorts.Next(IPAddress.Loopback).Port}\"] }}\n"));
     private Task _running = Task.CompletedTask;
 
@@ -46,27 +46,27 @@ internal sealed class WitnessedNode : IRingObserver, IReservationStore, IAsyncDi
     {
         var quorum = witness is null ? "" : $"quorum: {{ witness: {{ address: \"127.0.0.1:{witness.Port}\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: n1.pem, key_file: n1.key, timeout: {timeout}s }} }}\n";
         var result = ConfigurationReader.Read(Path.Combine(_directory.FullName, "m.yaml"), Encoding.UTF8.GetBytes($"cluster: web\nkey_file: k\ntiming: fast\n{quorum}nodes:\n{_nodes}"), "n1");
-        Assert.Empty(result.Errors.Select(mistake => mistake.ToString()));
+        Assert.Empty(result.Errors.Select(error => error.ToString()));
         return result.Configuration!;   // not null, because there are no errors
     }
 
     public void Start(ClusterConfiguration configuration)
     {
         var self = configuration.Nodes[0];
-        var boot = new IncarnationId(1, 0xabcdef);
+        var incarnation = new IncarnationId(1, 0xabcdef);
         var start = new NodeStartOptions(
             configuration.LinkOptions(self.Id, [new ClusterKey(1, true, SHA256.HashData("k"u8))]), configuration.TotemOptions(self.Id), configuration.QuorumOptions(self.Id), null,
-            ClusterConfiguration.GroupOptions(self.Id), boot, 0, 1024, 1);
+            ClusterConfiguration.GroupOptions(self.Id), incarnation, 0, 1024, 1);
         Host = RingHost.Start(new RingHostOptions { Peers = [.. configuration.Nodes.Select(node => new RingPeer(node.Id, node.Links))], Self = self.Id }, start, new AesGcmSuite(), this, this);
-        Follower = new WitnessFollower(self, boot, Feed, Host, NullLogger.Instance);
+        Follower = new WitnessFollower(self, incarnation, Feed, Host, NullLogger.Instance);
         Follower.Follow(configuration);
-        _running = Follower.RunAsync(_ends.Token);
+        _running = Follower.RunAsync(_stop.Token);
     }
 
-    public static async Task UntilAsync(Func<bool> holds)
+    public static async Task WaitUntilAsync(Func<bool> condition)
     {
-        using var limit = new CancellationTokenSource(Limit);
-        while (!holds()) await Task.Delay(TimeSpan.FromMilliseconds(2), limit.Token);
+        using var limit = new CancellationTokenSource(WaitTimeout);
+        while (!condition()) await Task.Delay(TimeSpan.FromMilliseconds(2), limit.Token);
     }
 
     public void InstallView(View view) => Feed.InstallView(view);
@@ -101,10 +101,10 @@ internal sealed class WitnessedNode : IRingObserver, IReservationStore, IAsyncDi
 
     public async ValueTask DisposeAsync()
     {
-        await _ends.CancelAsync();
+        await _stop.CancelAsync();
         await _running;
         if (Host is not null) await Host.DisposeAsync();
-        _ends.Dispose();
+        _stop.Dispose();
         _authority.Dispose();
         _directory.Delete(recursive: true);
         if (Host is not null) UnexpectedErrors.ThrowIfAnyIn([(await Host.Completion).Message]);

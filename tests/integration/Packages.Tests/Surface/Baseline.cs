@@ -21,7 +21,7 @@ internal static class Baseline
             return;
         }
 
-        var released = File.ReadAllLines(Product.Data($"cafea3b/{name}.txt"));
+        var released = File.ReadAllLines(Product.GetDataPath($"cafea3b/{name}.txt"));
         string[] missing = [.. findMissing(released, lines)];
 
         Assert.NotEmpty(released);

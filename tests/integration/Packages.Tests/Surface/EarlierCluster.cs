@@ -10,7 +10,7 @@ namespace Membership.Packages.Tests.Surface;
 /// <summary>Runs three current daemons on the state directories that an earlier release wrote (see Data/record-state.sh).</summary>
 internal sealed class EarlierCluster : IAsyncDisposable
 {
-    private const string Page = "127.41.0.1:15406";
+    private const string MetricsEndpoint = "127.41.0.1:15406";
     private static readonly string[] Nodes = ["n1", "n2", "n3"];
 
     private readonly List<DaemonProcess> _daemons = [];
@@ -19,7 +19,7 @@ internal sealed class EarlierCluster : IAsyncDisposable
     /// <summary>Unpacks the state archive of a release without starting any daemon.</summary>
     public EarlierCluster(string release)
     {
-        using var archive = new GZipStream(File.OpenRead(Product.Data($"{release}/cluster.tar.gz")), CompressionMode.Decompress);
+        using var archive = new GZipStream(File.OpenRead(Product.GetDataPath($"{release}/cluster.tar.gz")), CompressionMode.Decompress);
         TarFile.ExtractToDirectory(archive, Folder, overwriteFiles: false);
         foreach (var directory in Directory.GetDirectories(Folder, "*", SearchOption.AllDirectories))
             File.SetUnixFileMode(directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
@@ -40,24 +40,24 @@ internal sealed class EarlierCluster : IAsyncDisposable
     /// <summary>Starts the daemons and waits until all are members and all enabled resources are running.</summary>
     public async Task StartAsync()
     {
-        await Eventually.HoldsAsync("the recorded addresses become free", Product.HangLimit, TryReserveAddresses);
+        await Eventually.HoldsAsync("the recorded addresses become free", Product.HangTimeout, TryReserveAddresses);
         Product.Output(Folder, "mbr key generate --out cluster.key");
         foreach (var node in Nodes)
         {
             _daemons.Add(DaemonProcess.Start(null, [
                 "--config", $"{Folder}/membership.yaml", "--node", node, "--state-dir", $"{Folder}/{node}",
                 "--socket", $"{Folder}/{node}.sock",
-                .. node == "n1" ? ["--page", Page] : Array.Empty<string>()]));
+                .. node == "n1" ? ["--page", MetricsEndpoint] : Array.Empty<string>()]));
         }
 
-        await Eventually.HoldsAsync("three members that run their resources", Product.HangLimit, IsSettled, () => Log);
+        await Eventually.HoldsAsync("three members that run their resources", Product.HangTimeout, IsSettled, () => Log);
     }
 
     /// <summary>Fetches the Prometheus metrics of n1.</summary>
     public async Task<string> ReadMetricsAsync()
     {
         using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        return await client.GetStringAsync(new Uri($"http://{Page}/metrics"));
+        return await client.GetStringAsync(new Uri($"http://{MetricsEndpoint}/metrics"));
     }
 
     public async ValueTask DisposeAsync()
@@ -66,8 +66,8 @@ internal sealed class EarlierCluster : IAsyncDisposable
         {
             // A graceful shutdown stops the resources. The keepers of these daemons would then idle for 20 s, so they are killed.
             foreach (var daemon in _daemons.Where(daemon => daemon.IsRunning)) daemon.Terminate();
-            await Task.WhenAll(_daemons.Select(daemon => daemon.ExitAsync(Product.HangLimit)));
-            await Eventually.HoldsAsync("all keepers exit", Product.HangLimit, () => KillKeepers() == 0);
+            await Task.WhenAll(_daemons.Select(daemon => daemon.WaitForExitAsync(Product.HangTimeout)));
+            await Eventually.HoldsAsync("all keepers exit", Product.HangTimeout, () => KillKeepers() == 0);
         }
         finally
         {

@@ -16,7 +16,7 @@ public sealed partial class EarlierClusterTests
     ];
 
     [Fact]
-    public async Task State_directories_of_a2ae137_open_whole()
+    public async Task State_directories_of_release_a2ae137_load_without_losing_state()
     {
         await using var cluster = new EarlierCluster("a2ae137");
 
@@ -27,25 +27,25 @@ public sealed partial class EarlierClusterTests
 
     // These checks share one test because starting the cluster takes most of the time.
     [Fact]
-    public async Task State_directories_of_cafea3b_open_whole_and_the_cluster_answers_in_the_same_form()
+    public async Task State_directories_of_release_cafea3b_load_and_json_keys_and_metrics_stay_compatible()
     {
         await using var cluster = new EarlierCluster("cafea3b");
-        var history = Lines(cluster.Read("n1/history"));
-        var fencing = Lines(cluster.Read("n1/fencing-history"));
+        var history = ParseJsonLines(cluster.Read("n1/history"));
+        var fencing = ParseJsonLines(cluster.Read("n1/fencing-history"));
 
         await cluster.StartAsync();
 
         AssertOperatorCommandsAndTokensSurvive(cluster);
         AssertListed(history, cluster.Query("history --last 10000"), "kind");
         AssertListed(fencing, cluster.Query("fence history"), "machine", "by", "era", "place");
-        var outputs = Commands.SelectMany(command => JsonPaths.OfCommand(cluster.Folder, $"mbr {command} --json --timeout 30s"));
+        var outputs = Commands.SelectMany(command => JsonPaths.FromCommand(cluster.Folder, $"mbr {command} --json --timeout 30s"));
         Baseline.AssertKept("cluster-outputs", outputs.Where(IsIndependentOfTiming));
         var page = await cluster.ReadMetricsAsync();
-        Baseline.AssertKept("prometheus-series", page.Split('\n').SelectMany(Series).Where(IsIndependentOfTiming));
+        Baseline.AssertKept("prometheus-series", page.Split('\n').SelectMany(DescribeSeries).Where(IsIndependentOfTiming));
     }
 
     [Fact]
-    public async Task A_replay_file_of_cafea3b_leads_to_the_same_decisions()
+    public async Task Replay_file_of_release_cafea3b_reproduces_the_same_decisions()
     {
         await using var cluster = new EarlierCluster("cafea3b");
         var changed = cluster.Read("decisions.jsonl").Replace("Running on", "Lost on", StringComparison.Ordinal);
@@ -60,32 +60,32 @@ public sealed partial class EarlierClusterTests
         var table = cluster.Query("resource list");
         var token = Product.Output(cluster.Folder, "mbr lock run report --wait 60s --timeout 30s -- printenv MBR_LOCK_TOKEN");
 
-        Assert.Equal("n1", Named(table, "resources", "db").GetProperty("owner").GetString());
-        Assert.Equal("n2", Named(table, "resources", "moved").GetProperty("moved_to").GetString());
-        Assert.True(Named(table, "resources", "stopped").GetProperty("stopped").GetBoolean());
-        Assert.True(Named(table, "resources", "held").GetProperty("held").GetBoolean());
-        Assert.True(Named(table, "nodes", "n3").GetProperty("standby").GetBoolean());
+        Assert.Equal("n1", FindByName(table, "resources", "db").GetProperty("owner").GetString());
+        Assert.Equal("n2", FindByName(table, "resources", "moved").GetProperty("moved_to").GetString());
+        Assert.True(FindByName(table, "resources", "stopped").GetProperty("stopped").GetBoolean());
+        Assert.True(FindByName(table, "resources", "held").GetProperty("held").GetBoolean());
+        Assert.True(FindByName(table, "nodes", "n3").GetProperty("standby").GetBoolean());
         Assert.Equal(4, cluster.Query("quorum status").GetProperty("votes").GetInt32());
         Assert.True(ulong.Parse(token, CultureInfo.InvariantCulture) > ulong.Parse(cluster.Read("token"), CultureInfo.InvariantCulture));
     }
 
-    private static void AssertListed(List<JsonElement> recorded, JsonElement answer, params string[] keys)
+    private static void AssertListed(List<JsonElement> recorded, JsonElement response, params string[] keys)
     {
         Assert.NotEmpty(recorded);
-        Assert.Empty(recorded.Select(Identity).Except(answer.GetProperty("events").EnumerateArray().Select(Identity)));
+        Assert.Empty(recorded.Select(Identity).Except(response.GetProperty("events").EnumerateArray().Select(Identity)));
 
-        string Identity(JsonElement happened) =>
-            $"{happened.GetProperty("at").GetDateTimeOffset().ToUnixTimeMilliseconds()} "
-            + string.Join(' ', keys.Select(happened.GetProperty));
+        string Identity(JsonElement historyEvent) =>
+            $"{historyEvent.GetProperty("at").GetDateTimeOffset().ToUnixTimeMilliseconds()} "
+            + string.Join(' ', keys.Select(historyEvent.GetProperty));
     }
 
-    private static JsonElement Named(JsonElement table, string list, string name) =>
+    private static JsonElement FindByName(JsonElement table, string list, string name) =>
         table.GetProperty(list).EnumerateArray().Single(item => item.GetProperty("name").ValueEquals(name));
 
-    private static List<JsonElement> Lines(string text) =>
+    private static List<JsonElement> ParseJsonLines(string text) =>
         [.. text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonElement.Parse(line))];
 
-    private static IEnumerable<string> Series(string line) => line.StartsWith("# TYPE ", StringComparison.Ordinal)
+    private static IEnumerable<string> DescribeSeries(string line) => line.StartsWith("# TYPE ", StringComparison.Ordinal)
         ? [line["# TYPE ".Length..]]
         : line.StartsWith('#') ? [] : Label().Matches(line).Select(label => $"{line.Split('{')[0]} {{{label.Groups[1]}}}");
 

@@ -6,22 +6,22 @@ namespace Membership.Packages.Tests.Surface;
 public sealed class JsonKeyTests
 {
     [Fact]
-    public void Every_document_keeps_its_keys()
+    public void Every_json_document_of_mbr_keeps_its_released_keys()
     {
         using var module = Product.Read("mbr", "mbr");
 
-        Baseline.AssertKept("json-documents", JsonWriterAnalysis.Documents(module), Unmatched);
+        Baseline.AssertKept("json-documents", JsonWriterAnalysis.FindDocuments(module), FindUnmatched);
     }
 
     [Fact]
-    public void An_added_key_or_document_is_compatible() => Assert.Empty(Unmatched([".a", ".a .b"], [".a .b .c", ".a .d", ".e"]));
+    public void An_added_key_or_document_is_compatible() => Assert.Empty(FindUnmatched([".a", ".a .b"], [".a .b .c", ".a .d", ".e"]));
 
     [Fact]
     public void A_renamed_key_is_not_hidden_by_another_document_that_has_it() =>
-        Assert.Single(Unmatched([".a .b", ".a .b .c"], [".a .renamed", ".a .b .c"]));
+        Assert.Single(FindUnmatched([".a .b", ".a .b .c"], [".a .renamed", ".a .b .c"]));
 
     // Each released document needs its own current document that contains all its paths. This is a bipartite matching, solved with augmenting paths.
-    private static IEnumerable<string> Unmatched(string[] released, string[] current)
+    private static IEnumerable<string> FindUnmatched(string[] released, string[] current)
     {
         var documents = current.Select(line => line.Split(' ').ToHashSet()).ToList();
         var matches = new string[]?[documents.Count];

@@ -6,19 +6,19 @@ namespace Membership.Packages.Tests.Surface;
 internal static class JsonPaths
 {
     /// <summary>Runs a command line and returns its exit code and every path in the JSON lines that it prints. Each entry starts with the command line.</summary>
-    public static IEnumerable<string> OfCommand(string folder, string commandLine)
+    public static IEnumerable<string> FromCommand(string folder, string commandLine)
     {
         var (code, output, error) = Product.Run(folder, commandLine);
         return $"{output}\n{error}".Split('\n').Where(line => line.StartsWith('{'))
-            .SelectMany(line => Of(JsonElement.Parse(line), "")).Append($"exits {code}").Select(fact => $"{commandLine} -> {fact}");
+            .SelectMany(line => ListPaths(JsonElement.Parse(line), "")).Append($"exits {code}").Select(fact => $"{commandLine} -> {fact}");
     }
 
     // A key's type is a separate entry, so that a key that was null in the baseline may now have a value.
-    private static IEnumerable<string> Of(JsonElement element, string path) => element.ValueKind switch
+    private static IEnumerable<string> ListPaths(JsonElement element, string path) => element.ValueKind switch
     {
         JsonValueKind.Object => element.EnumerateObject()
-            .SelectMany(key => Of(key.Value, $"{path}.{key.Name}").Append($"{path}.{key.Name}")),
-        JsonValueKind.Array => element.EnumerateArray().SelectMany(item => Of(item, $"{path}[]")),
+            .SelectMany(key => ListPaths(key.Value, $"{path}.{key.Name}").Append($"{path}.{key.Name}")),
+        JsonValueKind.Array => element.EnumerateArray().SelectMany(item => ListPaths(item, $"{path}[]")),
         JsonValueKind.Null => [],
         JsonValueKind.String => [$"{path}:string"],
         JsonValueKind.Number => [$"{path}:number"],

@@ -23,19 +23,19 @@ internal sealed partial class JsonWriterAnalysis
     private JsonWriterAnalysis(ModuleDefinition module) => _module = module;
 
     /// <summary>Returns one line per JSON document, with its space-separated paths, such as <c>.nodes[].id:number</c>.</summary>
-    public static List<string> Documents(ModuleDefinition module)
+    public static List<string> FindDocuments(ModuleDefinition module)
     {
         var analysis = new JsonWriterAnalysis(module);
         var found = module.GetTypes().SelectMany(type => type.Methods)
             .Where(method => method.HasBody && method.Body.Instructions.Any(
                 each => each.Operand is MethodReference used && PassesWriter(used)))
-            .Select(method => (Method: method, Documents: analysis.DocumentsOf(method))).ToList();
-        return [.. found.Where(root => !analysis._followed.Contains(root.Method)).SelectMany(root => root.Documents)];
+            .Select(method => (Method: method, FindDocuments: analysis.FindDocumentsWrittenBy(method))).ToList();
+        return [.. found.Where(root => !analysis._followed.Contains(root.Method)).SelectMany(root => root.FindDocuments)];
     }
 
     private static bool PassesWriter(MethodReference method) => method.FullName.Contains(Writer, StringComparison.Ordinal);
 
-    private List<string> DocumentsOf(MethodDefinition root)
+    private List<string> FindDocumentsWrittenBy(MethodDefinition root)
     {
         _fields.Clear();
         _open.Clear();
@@ -77,7 +77,7 @@ internal sealed partial class JsonWriterAnalysis
                 // A local function gets the writer inside its closure.
                 if (PassesWriter(callee) || callee.Name.Contains(">g__", StringComparison.Ordinal)) Call(callee, operands);
                 return [];
-            default: return frame.Variable(instruction, operands);
+            default: return frame.AccessVariable(instruction, operands);
         }
     }
 
@@ -117,13 +117,13 @@ internal sealed partial class JsonWriterAnalysis
         {
             _documents[^1].Add($"{path}:{kind.Replace("start", "", StringComparison.Ordinal)}");
             if (arguments is not [_, _, var values]) continue;
-            _documents[^1].UnionWith(values.OfType<string>().Where(value => CodeWord().IsMatch(value)).Select(value => $"{path}={value}"));
+            _documents[^1].UnionWith(values.OfType<string>().Where(value => EnumeratedValue().IsMatch(value)).Select(value => $"{path}={value}"));
         }
     }
 
     /// <summary>Matches constant values that programs compare, as opposed to text for people.</summary>
     [GeneratedRegex("^[a-z0-9_-]+$")]
-    private static partial Regex CodeWord();
+    private static partial Regex EnumeratedValue();
 
     /// <summary>The evaluation stack and variables of one method. Each value is the set of constants that it may be.</summary>
     private sealed class Frame(MethodDefinition method, object[][] arguments)
@@ -168,7 +168,7 @@ internal sealed partial class JsonWriterAnalysis
         }
 
         /// <summary>Loads or stores an argument or local variable; any other instruction has an unknown result.</summary>
-        public object[] Variable(Instruction instruction, object[][] operands)
+        public object[] AccessVariable(Instruction instruction, object[][] operands)
         {
             var name = instruction.OpCode.Name.Split('.');
             int Index() => instruction.Operand switch

@@ -56,17 +56,17 @@ public sealed partial class MonitoringNameTests
         if (!table.IsConstructor) return [];
         return
             from range in starts.Zip(starts.Skip(1).Append(code.Count))
-            from constant in Reachable(code[range.First..range.Second], NamespaceOf(table.DeclaringType), [])
+            from constant in FindReachableConstants(code[range.First..range.Second], NamespaceOf(table.DeclaringType), [])
             where Name().IsMatch(constant)
             select $"{code[range.First].Operand} {constant}";
     }
 
-    private static List<string> Reachable(IReadOnlyCollection<Instruction> code, string space, HashSet<MethodDefinition> seen) =>
+    private static List<string> FindReachableConstants(IReadOnlyCollection<Instruction> code, string namespaceName, HashSet<MethodDefinition> seen) =>
     [
         .. Constants(code),
         .. code.Select(instruction => instruction.Operand).OfType<MethodDefinition>()
-            .Where(callee => callee.HasBody && NamespaceOf(callee.DeclaringType) == space && seen.Add(callee))
-            .SelectMany(callee => Reachable([.. callee.Body.Instructions], space, seen)),
+            .Where(callee => callee.HasBody && NamespaceOf(callee.DeclaringType) == namespaceName && seen.Add(callee))
+            .SelectMany(callee => FindReachableConstants([.. callee.Body.Instructions], namespaceName, seen)),
     ];
 
     private static string NamespaceOf(TypeDefinition type) => type.IsNested ? NamespaceOf(type.DeclaringType) : type.Namespace;

@@ -32,13 +32,13 @@ public sealed class OfflineCommandTests : IDisposable
     [Fact]
     public void Configuration_keys_digests_and_JSON_output_stay_the_same()
     {
-        foreach (var file in Directory.GetFiles(Product.Data("configuration")))
+        foreach (var file in Directory.GetFiles(Product.GetDataPath("configuration")))
             File.Copy(file, Path.Combine(_folder, Path.GetFileName(file)));
         File.WriteAllText(Path.Combine(_folder, "secret"), "password\n");
         File.SetUnixFileMode(Path.Combine(_folder, "secret"), UnixFileMode.UserRead);
 
         Baseline.AssertKept("offline-outputs",
-            Commands.SelectMany(line => JsonPaths.OfCommand(_folder, line)).Concat(Files.Select(Digests)));
+            Commands.SelectMany(line => JsonPaths.FromCommand(_folder, line)).Concat(Files.Select(Digests)));
     }
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);

@@ -9,18 +9,18 @@ namespace Membership.Packages.Tests.Surface;
 internal static class Product
 {
     /// <summary>A program that takes longer than this is considered hung.</summary>
-    public static readonly TimeSpan HangLimit = TimeSpan.FromMinutes(2);
+    public static readonly TimeSpan HangTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>Returns the full path of a file or folder in the test data.</summary>
-    public static string Data(string path) => Path.Combine(AppContext.BaseDirectory, "Data", path);
+    public static string GetDataPath(string path) => Path.Combine(AppContext.BaseDirectory, "Data", path);
 
     /// <summary>Runs a command line in a folder. The line starts with the name of one of the programs, and no argument may contain a space.</summary>
     public static (int Code, string Output, string Error) Run(string folder, string commandLine)
     {
-        var words = commandLine.Split(' ');
+        var arguments = commandLine.Split(' ');
         return Command.Execute(
-            "env", HangLimit, ["-C", folder, $"DOTNET_ROOT={DaemonProgram.DotnetRoot}", $"MBR_SOCKET={folder}/n1.sock",
-            $"MBR_DAEMON={DaemonProgram.Daemon}", PathOf(words[0]), .. words[1..]]);
+            "env", HangTimeout, ["-C", folder, $"DOTNET_ROOT={DaemonProgram.DotnetRoot}", $"MBR_SOCKET={folder}/n1.sock",
+            $"MBR_DAEMON={DaemonProgram.Daemon}", PathOf(arguments[0]), .. arguments[1..]]);
     }
 
     /// <summary>Runs a command line that must succeed and returns its output.</summary>

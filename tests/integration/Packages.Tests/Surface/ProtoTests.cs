@@ -7,7 +7,7 @@ namespace Membership.Packages.Tests.Surface;
 public sealed class ProtoTests
 {
     [Fact]
-    public void The_descriptors_keep_everything_of_the_last_release()
+    public void Protobuf_descriptors_keep_every_definition_of_the_last_release()
     {
         var files = Product.Load("membershipd", "Membership.Proto").GetExportedTypes()
             .Select(type => type.GetProperty("Descriptor")?.GetValue(null)).OfType<FileDescriptor>();

@@ -12,37 +12,37 @@ internal sealed partial class VirtualKeeper
     private readonly Dictionary<string, ProgramDefect> _defects = [];
 
     /// <summary>Gives a resource's program a defect, which also affects the currently running instance.</summary>
-    public void Break(string name, ProgramDefect defect)
+    public void InjectDefect(string name, ProgramDefect defect)
     {
         _defects[name] = defect;
-        foreach (var start in _starts.Values.Where(start => start.Spec.Name == name && !start.IsWaiting)) FailLater(start);
+        foreach (var start in _starts.Values.Where(start => start.Spec.Name == name && !start.IsWaiting)) ScheduleFailure(start);
     }
 
     /// <summary>Removes all defects and ends the processes that could not be stopped.</summary>
     public void RepairPrograms()
     {
         _defects.Clear();
-        Free();
+        EndHungProcesses();
     }
 
-    private bool FailsToStart(Start start) => _defects.GetValueOrDefault(start.Spec.Name) is { RunsFirst: false };
+    private bool FailsToStart(ResourceRun start) => _defects.GetValueOrDefault(start.Spec.Name) is { RunsFirst: false };
 
-    private void FailLater(Start start)
+    private void ScheduleFailure(ResourceRun start)
     {
         if (!_defects.TryGetValue(start.Spec.Name, out var defect)) return;
-        Do(defect.FailsAfter, () =>
+        RunWhenAwake(defect.FailsAfter, () =>
         {
-            if (!IsKnown(start) || start.IsStopping || start.IsLetGo) return;
-            if (!_defects.ContainsKey(start.Spec.Name)) AwaitStart(start);
+            if (!IsKnown(start) || start.IsStopping || start.HasLeaseExpired) return;
+            if (!_defects.ContainsKey(start.Spec.Name)) ScheduleStartCompletion(start);
             else if (defect.NeverStops) Stop(start);
             else Finish(start, hasFailed: true, leaseEnded: false, "exit status 1");
         });
     }
 
-    private bool NeverStops(Start start)
+    private bool TryHangOnDefect(ResourceRun start)
     {
         if (start.IsStuck || _defects.GetValueOrDefault(start.Spec.Name) is not { NeverStops: true }) return false;
-        Stick(start);
+        MarkHung(start);
         return true;
     }
 }

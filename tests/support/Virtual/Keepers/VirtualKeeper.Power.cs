@@ -5,42 +5,42 @@ namespace Membership.Virtual;
 /// <content>Fences other hosts and feeds this host's watchdog, both subject to the lease. Also simulates resources that cannot be stopped.</content>
 internal sealed partial class VirtualKeeper
 {
-    private const long StuckMin = 3_000_000_000;
-    private const long StuckMax = 60_000_000_000;
+    private const long MinHangDuration = 3_000_000_000;
+    private const long MaxHangDuration = 60_000_000_000;
 
-    private readonly List<PowerWork> _works = [];
-    private int _guard;   // generation of the loop that feeds the watchdog
+    private readonly List<FenceAgentRun> _fenceAgents = [];
+    private int _feederGeneration;   // generation of the loop that feeds the watchdog
 
     /// <summary>The number of resource stops that have hung since the run began.</summary>
     public int TimesStuck { get; private set; }
 
     /// <summary>A running fence agent that executes one fencing action.</summary>
-    private sealed class PowerWork(PowerOrder order, long end)
+    private sealed class FenceAgentRun(PowerOrder order, long deadline)
     {
         public PowerOrder Order => order;
 
         /// <summary>The time at which the fence agent is killed, at the latest.</summary>
-        public long End { get; set; } = end;
+        public long Deadline { get; set; } = deadline;
     }
 
     /// <summary>Executes a fencing action for the daemon. The action ends at its deadline or when the lease expires.</summary>
     /// <param name="order">The fencing action.</param>
     /// <param name="outlets">The fence devices of the target host.</param>
-    /// <param name="end">The deadline, after which the fence agent no longer runs.</param>
-    /// <param name="tell">Receives the final power status, unless this keeper has died by then.</param>
-    public void TakePower(PowerOrder order, Outlets outlets, long end, Action<PowerAnswer> tell)
+    /// <param name="deadline">The deadline, after which the fence agent no longer runs.</param>
+    /// <param name="onResult">Receives the final power status, unless this keeper has died by then.</param>
+    public void RunFencingAction(PowerOrder order, Outlets outlets, long deadline, Action<PowerAnswer> onResult)
     {
-        var work = new PowerWork(order, end);
-        _works.Add(work);
-        Do(OrderDelay(), () =>
+        var agent = new FenceAgentRun(order, deadline);
+        _fenceAgents.Add(agent);
+        RunWhenAwake(NextCommandDelay(), () =>
         {
-            var takes = order.Deed == PowerDeed.Ask || LateBy(work) >= 0 ? 0 : outlets.Switch(order.Deed == PowerDeed.SwitchOn, host, () => LateBy(work));
-            var answersAt = Math.Min(world.Now + takes + outlets.DrawTime(), Math.Max(end, world.Now));
-            Do(answersAt - world.Now, () =>
+            var duration = order.Deed == PowerDeed.Ask || TimeSinceKilled(agent) >= 0 ? 0 : outlets.Switch(order.Deed == PowerDeed.SwitchOn, host, () => TimeSinceKilled(agent));
+            var respondsAt = Math.Min(world.Now + duration + outlets.NextDelay(), Math.Max(deadline, world.Now));
+            RunWhenAwake(respondsAt - world.Now, () =>
             {
-                var answer = LateBy(work) < 0 ? outlets.Status : PowerAnswer.Unknown;
-                _works.Remove(work);
-                tell(answer);
+                var status = TimeSinceKilled(agent) < 0 ? outlets.Status : PowerAnswer.Unknown;
+                _fenceAgents.Remove(agent);
+                onResult(status);
             });
         });
     }
@@ -48,62 +48,62 @@ internal sealed partial class VirtualKeeper
     /// <summary>Returns true if this keeper is currently powering off the given host.</summary>
     public bool IsSwitchingOff(Host other)
     {
-        foreach (var work in _works)
+        foreach (var agent in _fenceAgents)
         {
-            if (work.Order.Node == other.Id && work.Order.Deed == PowerDeed.SwitchOff && LateBy(work) < 0) return true;
+            if (agent.Order.Node == other.Id && agent.Order.Deed == PowerDeed.SwitchOff && TimeSinceKilled(agent) < 0) return true;
         }
 
         return false;
     }
 
     /// <summary>Arms this host's watchdog and starts feeding it.</summary>
-    public void Guard(Watchdog watchdog)
+    public void ArmWatchdog(Watchdog watchdog)
     {
         if (watchdog.IsArmed) return;
         watchdog.Feed();
-        FeedLater(watchdog, ++_guard, isAllowed: true);
+        ScheduleFeed(watchdog, ++_feederGeneration, isAllowed: true);
     }
 
     /// <summary>Ends all resource processes whose stop has hung.</summary>
-    public void Free()
+    public void EndHungProcesses()
     {
-        foreach (var start in _starts.Values.ToArray()) Free(start);
+        foreach (var start in _starts.Values.ToArray()) EndHungProcesses(start);
     }
 
     /// <summary>Reports all hung stops again, because a new daemon does not know of them.</summary>
-    public void TellStuck()
+    public void ReportHungStops()
     {
-        foreach (var start in _starts.Values.Where(static start => start.IsStuck)) TellStuck(start);
+        foreach (var start in _starts.Values.Where(static start => start.IsStuck)) ReportHungStops(start);
     }
 
     /// <summary>Returns the nanoseconds since the fence agent was killed, or a negative value if it is still running.</summary>
-    private long LateBy(PowerWork work) => world.Now - Math.Min(work.End, _leaseEnd);
+    private long TimeSinceKilled(FenceAgentRun agent) => world.Now - Math.Min(agent.Deadline, _leaseEnd);
 
     /// <summary>Kills this keeper's fence agents. A later lease renewal does not revive them.</summary>
-    private void EndWorks(long at)
+    private void KillFenceAgents(long at)
     {
-        foreach (var work in _works) work.End = Math.Min(work.End, at);
-        _works.Clear();
+        foreach (var agent in _fenceAgents) agent.Deadline = Math.Min(agent.Deadline, at);
+        _fenceAgents.Clear();
     }
 
     /// <summary>Schedules the next watchdog feed. After the lease has expired, the keeper feeds only if no exclusive resource is left. A keeper that froze just before a feed completes that feed when it wakes, even if the lease has expired.</summary>
-    private void FeedLater(Watchdog watchdog, int guard, bool isAllowed) => world.At(world.Now + watchdog.Pace, () =>
+    private void ScheduleFeed(Watchdog watchdog, int generation, bool isAllowed) => world.ScheduleAt(world.Now + watchdog.FeedInterval, () =>
     {
-        var run = _run;
-        if (guard != _guard) return;
-        if (!IsAway) Feed();
-        else world.At(_awayUntil, Wake);
+        var run = _generation;
+        if (generation != _feederGeneration) return;
+        if (!IsUnavailable) Feed();
+        else world.ScheduleAt(_unavailableUntil, Wake);
 
         void Wake()
         {
-            if (guard != _guard) return;
-            if (IsAway)
+            if (generation != _feederGeneration) return;
+            if (IsUnavailable)
             {
-                world.At(_awayUntil, Wake);
+                world.ScheduleAt(_unavailableUntil, Wake);
                 return;
             }
 
-            if (isAllowed && run == _run) watchdog.Feed();
+            if (isAllowed && run == _generation) watchdog.Feed();
             Feed();
         }
 
@@ -111,37 +111,37 @@ internal sealed partial class VirtualKeeper
         {
             var mayFeed = world.Now < _leaseEnd || !_starts.Values.Any(static start => start.Spec.Exclusive);
             if (mayFeed) watchdog.Feed();
-            FeedLater(watchdog, guard, mayFeed);
+            ScheduleFeed(watchdog, generation, mayFeed);
         }
     });
 
     /// <summary>Decides at random whether a stop hangs, as for a process that cannot be killed because its disk does not respond.</summary>
-    private bool Sticks(Start start)
+    private bool TryHangAtRandom(ResourceRun start)
     {
-        if (start.IsStuck || world.IsPowerCalm || !start.Spec.FencesOnStopFailure || world.Power is not { } power || !random.Chance(power.Sticks)) return start.IsStuck;
-        Stick(start);
-        world.At(world.Now + Draw(StuckMin, StuckMax), () => Free(start));
+        if (start.IsStuck || world.AreFencingFaultsOver || !start.Spec.FencesOnStopFailure || world.Power is not { } power || !random.Chance(power.HungStopRate)) return start.IsStuck;
+        MarkHung(start);
+        world.ScheduleAt(world.Now + RandomDelay(MinHangDuration, MaxHangDuration), () => EndHungProcesses(start));
         return true;
     }
 
-    private void Stick(Start start)
+    private void MarkHung(ResourceRun start)
     {
         start.IsStuck = true;
         TimesStuck++;
-        world.Trace(host, $"cannot stop {start.Spec.Name} ({start.Hold:x})");
-        Do(Habits!.StopMax, () => TellStuck(start));   // not null: without configured delays, every stop completes immediately
+        world.Trace(host, $"cannot stop {start.Spec.Name} ({start.StartNumber:x})");
+        RunWhenAwake(Delays!.MaxStopTime, () => ReportHungStops(start));   // not null: without configured delays, every stop completes immediately
     }
 
-    private void TellStuck(Start start)
+    private void ReportHungStops(ResourceRun start)
     {
-        if (IsKnown(start) && start.IsStuck) host.TellNode(host.Generation, node => node.OnResourceTroubled(host.Local, new Operation.Troubled(start.Spec.Name, start.Hold, Trouble.Stuck, "the process does not exit"), host));
+        if (IsKnown(start) && start.IsStuck) host.DeliverToNode(host.Generation, node => node.OnResourceTroubled(host.LocalTime, new Operation.Troubled(start.Spec.Name, start.StartNumber, Trouble.Stuck, "the process does not exit"), host));
     }
 
-    private void Free(Start start)
+    private void EndHungProcesses(ResourceRun start)
     {
         if (!IsKnown(start) || !start.IsStuck) return;
         start.IsStuck = false;
-        Programs.End(start.Hold);
-        Do(0, () => { if (IsKnown(start)) Finish(start, hasFailed: start.IsLetGo, leaseEnded: start.IsLetGo, "the process finally exited"); });
+        Processes.Remove(start.StartNumber);
+        RunWhenAwake(0, () => { if (IsKnown(start)) Finish(start, hasFailed: start.HasLeaseExpired, leaseEnded: start.HasLeaseExpired, "the process finally exited"); });
     }
 }

@@ -12,18 +12,18 @@ public sealed partial class World
     /// I51: an exclusive resource starts only if none of its processes is left on any host, whatever a keeper or a lease claims.
     /// I57: no resource starts on a node that is about to be fenced.
     /// </summary>
-    internal void CheckStart(Host host, ResourceSpec spec, ulong hold, uint rules)
+    internal void CheckResourceStart(Host host, ResourceSpec spec, ulong startNumber, uint protocolVersion)
     {
-        if (Keepers is not null && rules == 0) return;
-        if (KnowsWhoGoes && rules >= 2 && Hosts.FirstOrDefault(other => other.Keeper.IsSwitchingOff(host)) is { } shooter)
-            throw new PromiseBrokenException("I57", $"node {host.Id} starts {spec.Name} ({hold:x}) while node {shooter.Id} is about to fence it");
-        var leastRules = Keepers is null ? 0u : 1;
+        if (Keepers is not null && protocolVersion == 0) return;
+        if (ChecksStartsBeforeFencing && protocolVersion >= 2 && Hosts.FirstOrDefault(other => other.Keeper.IsSwitchingOff(host)) is { } fencer)
+            throw new InvariantViolationException("I57", $"node {host.Id} starts {spec.Name} ({startNumber:x}) while node {fencer.Id} is about to fence it");
+        var minProtocolVersion = Keepers is null ? 0u : 1;
         foreach (var other in Hosts)
         {
-            if (other != host && !spec.ServesBothSides && other.Keeper.KeepsUntil(spec.Name, leastRules) is { } until)
-                throw new PromiseBrokenException("I41", $"node {host.Id} starts {spec.Name} ({hold:x}) while node {other.Id} holds it for another {(until - Now) / 1e6:F1} ms");
-            if (spec.Exclusive && other.Keeper.Programs.Find(spec.Name) is { } program && program.Rules >= leastRules)
-                throw new PromiseBrokenException("I51", $"node {host.Id} starts the exclusive resource {spec.Name} ({hold:x}) while it runs on node {other.Id} ({program.Hold:x}){(other.Keeper.IsAway ? ", whose keeper is frozen or dead" : "")}");
+            if (other != host && !spec.ServesBothSides && other.Keeper.GetLeaseExpiry(spec.Name, minProtocolVersion) is { } until)
+                throw new InvariantViolationException("I41", $"node {host.Id} starts {spec.Name} ({startNumber:x}) while node {other.Id} holds it for another {(until - Now) / 1e6:F1} ms");
+            if (spec.Exclusive && other.Keeper.Processes.Find(spec.Name) is { } process && process.ProtocolVersion >= minProtocolVersion)
+                throw new InvariantViolationException("I51", $"node {host.Id} starts the exclusive resource {spec.Name} ({startNumber:x}) while it runs on node {other.Id} ({process.StartNumber:x}){(other.Keeper.IsUnavailable ? ", whose keeper is frozen or dead" : "")}");
         }
     }
 }

@@ -9,10 +9,10 @@ namespace Membership.Virtual;
 public sealed partial class Host
 {
     /// <summary>The first protocol version that supports fencing. Older daemons use neither fence devices nor watchdogs.</summary>
-    private const uint PowerRules = 2;
+    private const uint FencingProtocolVersion = 2;
 
-    private readonly SortedSet<NodeId> _switchedOffBy = [];   // the nodes that fenced this host and have not shared a view with it since
-    private long _neededUntil;   // the last time at which this node's resource table required fencing
+    private readonly SortedSet<NodeId> _fencedBy = [];   // the nodes that fenced this host and have not shared a view with it since
+    private long _fencingNeededUntil;   // the last time at which this node's resource table required fencing
 
     /// <summary>The fence devices of this host, or null if it has none.</summary>
     internal Outlets? Outlets { get; }
@@ -38,81 +38,81 @@ public sealed partial class Host
     public PowerAnswer PowerStatus => Outlets?.Status ?? PowerAnswer.Unknown;
 
     /// <summary>Makes this host's fence devices unresponsive for the given time in nanoseconds.</summary>
-    public void LoseDevices(long duration) => Outlets?.Die(duration);
+    public void DisableFenceDevices(long duration) => Outlets?.MakeUnresponsive(duration);
 
     /// <summary>Powers the host on manually, as an operator on site would.</summary>
     public void SwitchOnByHand() => Outlets?.SwitchOnByHand();
 
     /// <summary>Returns the global time at which the given number of nanoseconds will have passed on this host's clock.</summary>
-    internal long In(long nanoseconds) => Global(new Instant(Local.Nanoseconds + nanoseconds));
+    internal long GlobalTimeAfter(long nanoseconds) => ToGlobalTime(new Instant(LocalTime.Nanoseconds + nanoseconds));
 
     /// <summary>Handles this host being fenced by another node.</summary>
-    internal void SwitchedOff(Host by)
+    internal void OnFenced(Host fencer)
     {
         TimesSwitchedOff++;
-        _switchedOffBy.Add(by.Id);
-        GoDark();
-        _world.CheckSwitchedOff(by, this);
+        _fencedBy.Add(fencer.Id);
+        PowerOff();
+        _world.CheckNotAllFenced(fencer, this);
     }
 
     /// <summary>Resets the host because its watchdog was not fed in time.</summary>
-    internal void Reset()
+    internal void ResetByWatchdog()
     {
         _world.Trace(this, "is reset by its watchdog");
         TimesReset++;
-        GoDark();
-        BootSoon();
+        PowerOff();
+        ScheduleBoot();
     }
 
     /// <summary>Schedules the automatic boot of the host after its power has returned.</summary>
-    internal void BootSoon() => _world.At(_world.Now + (long)_random.LogBetween(100e6, _world.Power!.BootMax), () =>   // not null: only fence devices and watchdogs call this
+    internal void ScheduleBoot() => _world.ScheduleAt(_world.Now + (long)_random.LogBetween(100e6, _world.Power!.MaxBootTime), () =>   // not null: only fence devices and watchdogs call this
     {
         if (_isWithoutPower && HasMains) Start(hasDisk: true);
     });
 
     /// <summary>Passes the fencing configuration to the node, as the daemon does at startup.</summary>
-    private void TellPlan(MembershipNode node)
+    private void DeliverFencingPlan(MembershipNode node)
     {
-        if (_world.Power is not { } power || KnowsRules < PowerRules) return;
-        var targets = _world.Hosts.Where(host => host != this && host.Outlets is not null).Select(host => new PowerTarget(host.Id, power.OffWithin, StaysOff: false));
-        node.OnPowerPlan(Local, new PowerPlan([.. targets], power.Delay, ForLocks: false), this);
+        if (_world.Power is not { } power || SupportedProtocolVersion < FencingProtocolVersion) return;
+        var targets = _world.Hosts.Where(host => host != this && host.Outlets is not null).Select(host => new PowerTarget(host.Id, power.PowerOffTimeout, StaysOff: false));
+        node.OnPowerPlan(LocalTime, new PowerPlan([.. targets], power.Delay, ForLocks: false), this);
     }
 
     /// <summary>Arms the watchdog once the keeper responds, and reports it to the node. The other nodes must know of the watchdog before they assign resources to this one.</summary>
-    private void TellWatchdog(MembershipNode node)
+    private void ArmAndReportWatchdog(MembershipNode node)
     {
-        if (Watchdog is null || KnowsRules < PowerRules) return;
-        Keeper.Guard(Watchdog);
-        node.OnWatchdog(Local, Watchdog.Time, this);
+        if (Watchdog is null || SupportedProtocolVersion < FencingProtocolVersion) return;
+        Keeper.ArmWatchdog(Watchdog);
+        node.OnWatchdog(LocalTime, Watchdog.Timeout, this);
     }
 
     void INodeObserver.RunFencingAction(PowerOrder order)
     {
         var target = _world.Hosts.First(host => host.Id == order.Node);
         if (_world.TraceSink is not null) _world.Trace(this, $"asks its keeper to run {order.Deed} on node {order.Node} within {order.Within.TotalMilliseconds:F0} ms");
-        if (order.Deed == PowerDeed.SwitchOff) _world.CheckShot(this, target);
-        if (!ReachesKeeper || target.Outlets is not { } outlets) return;   // the node continues when the action times out
+        if (order.Deed == PowerDeed.SwitchOff) _world.CheckFencingDecision(this, target);
+        if (!IsKeeperConnected || target.Outlets is not { } outlets) return;   // the node continues when the action times out
         var generation = Generation;
-        Keeper.TakePower(order, outlets, Global(Local + order.Within), answer =>
+        Keeper.RunFencingAction(order, outlets, ToGlobalTime(LocalTime + order.Within), status =>
         {
-            if (_world.TraceSink is not null) _world.Trace(this, $"receives power status {answer} for node {order.Node}");
-            TellNode(generation, node => node.OnPower(Local, order.Number, answer, $"the fence devices report {answer}", this));
+            if (_world.TraceSink is not null) _world.Trace(this, $"receives power status {status} for node {order.Node}");
+            DeliverToNode(generation, node => node.OnPower(LocalTime, order.Number, status, $"the fence devices report {status}", this));
         });
     }
 
     /// <summary>Returns true if the other host fenced this one and the two have not shared a view since.</summary>
-    internal bool HasNotMetSince(Host other) => _switchedOffBy.Contains(other.Id);
+    internal bool HasNotRejoinedSinceFencedBy(Host other) => _fencedBy.Contains(other.Id);
 
     /// <summary>Returns true if this node's resource table has contained a reason for fencing at some time since the given instant.</summary>
-    internal bool NeededSince(long instant) => _neededUntil >= instant;
+    internal bool NeededFencingSince(long instant) => _fencingNeededUntil >= instant;
 
-    private void NoteMet(View view) => _switchedOffBy.ExceptWith(view.Members.Select(static member => member.Node));
+    private void TrackRejoinedFencers(View view) => _fencedBy.ExceptWith(view.Members.Select(static member => member.Node));
 
-    private void NoteNeed(FailoverState state)
+    private void TrackFencingNeed(FailoverState state)
     {
         if (_world.Power is null) return;
         var isNeeded = state.IsPrimary && state.Resources.Any(static resource => resource is { Spec.Exclusive: true, State: ResourceState.Blocked or ResourceState.Stopping });
-        if (isNeeded) _neededUntil = long.MaxValue;
-        else if (_neededUntil == long.MaxValue) _neededUntil = _world.Now;
+        if (isNeeded) _fencingNeededUntil = long.MaxValue;
+        else if (_fencingNeededUntil == long.MaxValue) _fencingNeededUntil = _world.Now;
     }
 }

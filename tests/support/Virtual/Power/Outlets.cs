@@ -4,69 +4,69 @@ namespace Membership.Virtual;
 
 /// <summary>The fence devices of one simulated host: a switched outlet for each power supply.</summary>
 /// <remarks>The devices are sometimes slow, sometimes report success without acting, and can be unresponsive for a while or for as long as their host has no power.</remarks>
-internal sealed class Outlets(World world, Host host, PowerHabits habits, int supplies, SeededRandom random)
+internal sealed class Outlets(World world, Host host, VirtualFencingOptions options, int supplies, SeededRandom random)
 {
-    private const long QuickMax = 300_000_000;
+    private const long MaxNormalDelay = 300_000_000;
 
     /// <summary>How long after a fencing action has ended, in nanoseconds, a device may still execute a command that it had accepted.</summary>
-    private const long LateMax = 1_000_000_000;
+    private const long MaxLateExecution = 1_000_000_000;
 
     private readonly bool[] _isOff = new bool[supplies];
-    private long _deadUntil;
+    private long _unresponsiveUntil;
 
     /// <summary>True if all outlets are off.</summary>
     public bool AreOff => !_isOff.Contains(false);
 
     /// <summary>The power status that the devices report for the host.</summary>
-    public PowerAnswer Status => IsDead ? PowerAnswer.Unknown : AreOff ? PowerAnswer.Off : host.HasMains ? PowerAnswer.On : habits.OfLost;
+    public PowerAnswer Status => IsUnresponsive ? PowerAnswer.Unknown : AreOff ? PowerAnswer.Off : host.HasMains ? PowerAnswer.On : options.StatusAfterPowerLoss;
 
-    private bool IsDead => world.Now < _deadUntil || (!host.HasMains && habits.OfLost == PowerAnswer.Unknown);
+    private bool IsUnresponsive => world.Now < _unresponsiveUntil || (!host.HasMains && options.StatusAfterPowerLoss == PowerAnswer.Unknown);
 
     /// <summary>Makes the devices unresponsive for the given time in nanoseconds.</summary>
-    public void Die(long duration) => _deadUntil = Math.Max(_deadUntil, world.Now + duration);
+    public void MakeUnresponsive(long duration) => _unresponsiveUntil = Math.Max(_unresponsiveUntil, world.Now + duration);
 
     /// <summary>Makes the devices respond again.</summary>
-    public void Mend() => _deadUntil = 0;
+    public void Repair() => _unresponsiveUntil = 0;
 
     /// <summary>Returns a random delay for a device response or a switching operation.</summary>
-    public long DrawTime() => (long)random.LogBetween(5_000_000, world.IsPowerCalm || random.Chance(0.8) ? QuickMax : habits.SwitchMax);
+    public long NextDelay() => (long)random.LogBetween(5_000_000, world.AreFencingFaultsOver || random.Chance(0.8) ? MaxNormalDelay : options.MaxSwitchTime);
 
     /// <summary>Commands the devices to power the host on or off, and returns how long that takes.</summary>
     /// <param name="isOn">True to power on, false to power off.</param>
-    /// <param name="by">The host whose keeper sends the command.</param>
-    /// <param name="lateBy">Returns the time since the fencing action ended, or a negative value if it is still running.</param>
-    public long Switch(bool isOn, Host by, Func<long> lateBy)
+    /// <param name="sender">The host whose keeper sends the command.</param>
+    /// <param name="timeSinceEnd">Returns the time since the fencing action ended, or a negative value if it is still running.</param>
+    public long Switch(bool isOn, Host sender, Func<long> timeSinceEnd)
     {
-        var takes = 0L;
-        var isLying = !world.IsPowerCalm && random.Chance(habits.Lies);
+        var totalDelay = 0L;
+        var reportsFalseSuccess = !world.AreFencingFaultsOver && random.Chance(options.FalseSuccessRate);
         for (var supply = 0; supply < supplies; supply++)
         {
-            var (outlet, needs) = (supply, DrawTime());
-            takes = Math.Max(takes, needs);
-            if (isLying || IsDead) continue;
-            world.At(world.Now + needs, () =>
+            var (outlet, delay) = (supply, NextDelay());
+            totalDelay = Math.Max(totalDelay, delay);
+            if (reportsFalseSuccess || IsUnresponsive) continue;
+            world.ScheduleAt(world.Now + delay, () =>
             {
-                if (lateBy() < LateMax) Turn(outlet, isOn, by);
+                if (timeSinceEnd() < MaxLateExecution) SetOutlet(outlet, isOn, sender);
             });
         }
 
-        return takes;
+        return totalDelay;
     }
 
     /// <summary>Powers the host on manually, as an operator on site would.</summary>
     public void SwitchOnByHand()
     {
         world.Trace(host, "is powered on manually");
-        for (var supply = 0; supply < supplies; supply++) Turn(supply, isOn: true, host);
+        for (var supply = 0; supply < supplies; supply++) SetOutlet(supply, isOn: true, host);
     }
 
-    private void Turn(int outlet, bool isOn, Host by)
+    private void SetOutlet(int outlet, bool isOn, Host sender)
     {
         var wasOff = AreOff;
         _isOff[outlet] = !isOn;
         if (AreOff == wasOff) return;
-        world.Trace(by, $"powered node {host.Id} {(isOn ? "on" : "off")}");
-        if (isOn) host.BootSoon();
-        else host.SwitchedOff(by);
+        world.Trace(sender, $"powered node {host.Id} {(isOn ? "on" : "off")}");
+        if (isOn) host.ScheduleBoot();
+        else host.OnFenced(sender);
     }
 }

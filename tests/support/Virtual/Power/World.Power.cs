@@ -6,59 +6,59 @@ namespace Membership.Virtual;
 public sealed partial class World
 {
     /// <summary>After this uptime in nanoseconds, a node may fence nodes that it has never seen. The value allows for a fast clock.</summary>
-    private const long StrangersComeWithin = 100_000_000_000;
+    private const long StartupFencingDelay = 100_000_000_000;
 
-    private readonly SortedSet<NodeId> _unwanted = [];
+    private readonly SortedSet<NodeId> _fencingRequested = [];
 
-    internal PowerHabits? Power => _options.Power;
+    internal VirtualFencingOptions? Power => _options.Power;
 
-    public PowerTally PowerTally => new(Hosts.Sum(static host => host.TimesSwitchedOff), Hosts.Sum(static host => host.TimesReset), Hosts.Sum(static host => host.Keeper.TimesStuck));
+    public FencingStatistics FencingStatistics => new(Hosts.Sum(static host => host.TimesSwitchedOff), Hosts.Sum(static host => host.TimesReset), Hosts.Sum(static host => host.Keeper.TimesStuck));
 
     /// <summary>The maximum time in nanoseconds from power-on until a host's daemon starts.</summary>
-    public long BootMax => Power?.BootMax ?? 0;
+    public long MaxBootTime => Power?.MaxBootTime ?? 0;
 
     /// <summary>True once fence devices work reliably and resource stops no longer hang.</summary>
-    internal bool IsPowerCalm { get; private set; }
+    internal bool AreFencingFaultsOver { get; private set; }
 
     /// <summary>Ends all fencing faults: from now on fence devices work reliably and resource stops do not hang.</summary>
-    public void CalmPower()
+    public void EndFencingFaults()
     {
-        IsPowerCalm = true;
+        AreFencingFaultsOver = true;
         foreach (var host in Hosts)
         {
-            host.Outlets?.Mend();
-            host.Keeper.Free();
+            host.Outlets?.Repair();
+            host.Keeper.EndHungProcesses();
         }
     }
 
     /// <summary>Records that an operator has requested fencing of a node, so that it may be fenced even if no resource waits for it.</summary>
-    public void NoteUnwanted(NodeId node) => _unwanted.Add(node);
+    public void RecordFencingRequest(NodeId node) => _fencingRequested.Add(node);
 
     /// <summary>True if an operator has requested fencing of any node during this run.</summary>
-    public bool WasAnyUnwanted => _unwanted.Count > 0;
+    public bool WasAnyFencingRequested => _fencingRequested.Count > 0;
 
     /// <summary>Returns true if an operator has requested fencing of this node during this run.</summary>
-    public bool WasUnwanted(NodeId node) => _unwanted.Contains(node);
+    public bool WasFencingRequested(NodeId node) => _fencingRequested.Contains(node);
 
     /// <summary>Enables the check of I57. Set it if only one partition at a time can be quorate, so that placement always knows which node is about to be fenced.</summary>
-    public bool KnowsWhoGoes { get; set; }
+    public bool ChecksStartsBeforeFencing { get; set; }
 
     /// <summary>
     /// Checks a node's decision to fence another. I53: a node does not fence the node that fenced it until the two have shared a view again; otherwise they would fence each other in an endless loop.
     /// I55: a node is fenced only if an exclusive resource waits for it or failed to stop on it, or if the node can be quorate alone.
     /// </summary>
-    internal void CheckShot(Host by, Host target)
+    internal void CheckFencingDecision(Host fencer, Host target)
     {
-        if (WasUnwanted(target.Id)) return;
-        if (by.HasNotMetSince(target) && Now - by.StartedMachineAt < StrangersComeWithin)
-            throw new PromiseBrokenException("I53", $"node {by.Id} fences node {target.Id}, which had fenced it, although the two have not shared a view since");
-        if (by.Node!.Quorum.QuorateAlone.Contains(target.Id)) return;   // not null: the node is the caller
-        if (!by.NeededSince(Now - (long)(Power!.OffWithin * 3).TotalNanoseconds)) throw new PromiseBrokenException("I55", $"node {by.Id} fences node {target.Id} although no resource requires it");   // not null: there are devices
+        if (WasFencingRequested(target.Id)) return;
+        if (fencer.HasNotRejoinedSinceFencedBy(target) && Now - fencer.PoweredOnAt < StartupFencingDelay)
+            throw new InvariantViolationException("I53", $"node {fencer.Id} fences node {target.Id}, which had fenced it, although the two have not shared a view since");
+        if (fencer.Node!.Quorum.QuorateAlone.Contains(target.Id)) return;   // not null: the node is the caller
+        if (!fencer.NeededFencingSince(Now - (long)(Power!.PowerOffTimeout * 3).TotalNanoseconds)) throw new InvariantViolationException("I55", $"node {fencer.Id} fences node {target.Id} although no resource requires it");   // not null: there are devices
     }
 
     /// <summary>Checks I54: at least one host is not fenced, so that it can power the others on again.</summary>
-    internal void CheckSwitchedOff(Host by, Host target)
+    internal void CheckNotAllFenced(Host fencer, Host target)
     {
-        if (Hosts.All(static host => host.IsSwitchedOff)) throw new PromiseBrokenException("I54", $"node {by.Id} fenced node {target.Id}, and now all hosts are powered off");
+        if (Hosts.All(static host => host.IsSwitchedOff)) throw new InvariantViolationException("I54", $"node {fencer.Id} fenced node {target.Id}, and now all hosts are powered off");
     }
 }

@@ -18,63 +18,63 @@ public sealed class BrowserTests
 
         """;
 
-    private static readonly TimeSpan Soon = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan Moves = TimeSpan.FromSeconds(1.1);   // The time that a service needs to fail over before the headline can be correct.
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan UpdateDeadline = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan FailoverTime = TimeSpan.FromSeconds(1.1);   // The time that a service needs to fail over before the headline can be correct.
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     [BrowserFact]
-    public async Task The_headline_tells_what_is_within_two_seconds()
+    public async Task Headline_shows_the_current_cluster_state_within_two_seconds()
     {
         var port = FreePort();
-        await using var cluster = new LoopbackCluster(3, Configuration) { MoreArguments = node => node switch { 1 => ["--allow-fault-injection"], 2 => ["--page", $"127.0.0.1:{port}"], _ => [] } };
+        await using var cluster = new LoopbackCluster(3, Configuration) { ExtraArguments = node => node switch { 1 => ["--allow-fault-injection"], 2 => ["--page", $"127.0.0.1:{port}"], _ => [] } };
         await cluster.StartAllAsync();
-        using var browser = Open($"http://127.0.0.1:{port}/");
-        await HeadlineAsync(browser, "The cluster is healthy.", Limit);
+        using var browser = OpenBrowser($"http://127.0.0.1:{port}/");
+        await WaitForHeadlineAsync(browser, "The cluster is healthy.", WaitTimeout);
 
-        await DoAsync(browser, "use", "used");
-        await DoAsync(browser, "fill", "filled");
+        await RunPageCheckAsync(browser, "use", "used");
+        await RunPageCheckAsync(browser, "fill", "filled");
 
         cluster.Kill(1);
-        await HeadlineAsync(browser, "n1 is missing. All services are running.", Soon + Moves);
-        await DoAsync(browser, "look", "looked");
+        await WaitForHeadlineAsync(browser, "n1 is missing. All services are running.", UpdateDeadline + FailoverTime);
+        await RunPageCheckAsync(browser, "look", "looked");
 
         cluster.Daemon(2).Pause();
-        await HeadlineAsync(browser, "No response from n2", TimeSpan.FromSeconds(3) + Soon);
+        await WaitForHeadlineAsync(browser, "No response from n2", TimeSpan.FromSeconds(3) + UpdateDeadline);
         cluster.Daemon(2).Resume();
-        await HeadlineAsync(browser, "n1 is missing. All services are running.", Limit);
+        await WaitForHeadlineAsync(browser, "n1 is missing. All services are running.", WaitTimeout);
 
         cluster.Kill(2);
-        await HeadlineAsync(browser, "No response from n2", TimeSpan.FromSeconds(3) + Soon);
+        await WaitForHeadlineAsync(browser, "No response from n2", TimeSpan.FromSeconds(3) + UpdateDeadline);
         cluster.Start(1);
         cluster.Start(2);
-        await HeadlineAsync(browser, "The cluster is healthy.", Limit);
+        await WaitForHeadlineAsync(browser, "The cluster is healthy.", WaitTimeout);
 
         foreach (var direction in new[] { Direction.Unspecified, Direction.In, Direction.Out })   // Unspecified blocks both directions.
         {
-            await cluster.CutAsync(1, direction: direction);
-            await HeadlineAsync(browser, "n1 is missing. All services are running.", Soon + Moves);
-            await cluster.CutAsync(1, isCut: false);
-            await HeadlineAsync(browser, "The cluster is healthy.", Limit);
+            await cluster.IsolateAsync(1, direction: direction);
+            await WaitForHeadlineAsync(browser, "n1 is missing. All services are running.", UpdateDeadline + FailoverTime);
+            await cluster.IsolateAsync(1, isIsolated: false);
+            await WaitForHeadlineAsync(browser, "The cluster is healthy.", WaitTimeout);
         }
 
         cluster.Kill(1);
         cluster.Kill(3);
-        await HeadlineAsync(browser, "n2 has no quorum: no services can run on this node.", Soon + TimeSpan.FromSeconds(1));   // The extra second is for failure detection.
+        await WaitForHeadlineAsync(browser, "n2 has no quorum: no services can run on this node.", UpdateDeadline + TimeSpan.FromSeconds(1));   // The extra second is for failure detection.
         await browser.StandardInput.WriteLineAsync("end");
-        await browser.WaitForExitAsync().WaitAsync(Limit);
+        await browser.WaitForExitAsync().WaitAsync(WaitTimeout);
     }
 
-    private static async Task DoAsync(Process browser, string what, string done)
+    private static async Task RunPageCheckAsync(Process browser, string check, string successLine)
     {
-        await browser.StandardInput.WriteLineAsync(what);
-        for (var line = "headline"; line != done;)
+        await browser.StandardInput.WriteLineAsync(check);
+        for (var line = "headline"; line != successLine;)
         {
-            line = await NextAsync(browser, 3 * Limit);   // A check opens many pages, so it needs a longer timeout.
-            Assert.True(line == done || line.StartsWith("headline", StringComparison.Ordinal), line);
+            line = await ReadLineAsync(browser, 3 * WaitTimeout);   // A check opens many pages, so it needs a longer timeout.
+            Assert.True(line == successLine || line.StartsWith("headline", StringComparison.Ordinal), line);
         }
     }
 
-    private static Process Open(string url)
+    private static Process OpenBrowser(string url)
     {
         var folder = Environment.GetEnvironmentVariable("REWRITE") == "1" ? "docs" : ".build";
         var start = new ProcessStartInfo("node", [Path.Combine(AppContext.BaseDirectory, "Browser", "page.cjs"), url, Path.Combine(DaemonProgram.RepositoryRoot, folder, "page.png")]) { RedirectStandardInput = true, RedirectStandardOutput = true };
@@ -83,17 +83,17 @@ public sealed class BrowserTests
     }
 
     /// <summary>Waits until the page shows a headline that starts with the given text. Other headlines may appear first.</summary>
-    private static async Task HeadlineAsync(Process browser, string wanted, TimeSpan within)
+    private static async Task WaitForHeadlineAsync(Process browser, string wanted, TimeSpan within)
     {
         var began = Stopwatch.GetTimestamp();
         for (var line = ""; !line.StartsWith($"headline {wanted}", StringComparison.Ordinal);)
         {
-            line = await NextAsync(browser, within - Stopwatch.GetElapsedTime(began));
+            line = await ReadLineAsync(browser, within - Stopwatch.GetElapsedTime(began));
             Assert.DoesNotMatch("^wrong", line);
         }
     }
 
-    private static async Task<string> NextAsync(Process browser, TimeSpan within) => await browser.StandardOutput.ReadLineAsync().WaitAsync(within > TimeSpan.Zero ? within : TimeSpan.Zero) ?? "the browser exited";
+    private static async Task<string> ReadLineAsync(Process browser, TimeSpan within) => await browser.StandardOutput.ReadLineAsync().WaitAsync(within > TimeSpan.Zero ? within : TimeSpan.Zero) ?? "the browser exited";
 
     private static int FreePort()
     {

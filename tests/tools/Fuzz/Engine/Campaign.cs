@@ -19,14 +19,14 @@ internal sealed class TargetResult(Target target)
 
     public string Name { get; } = target.Name;
 
-    public IReadOnlyList<string> Reasons { get; } = target.Reasons;
+    public IReadOnlyList<string> Outcomes { get; } = target.Outcomes;
 
-    public long[] Hits { get; } = new long[target.Reasons.Count];
+    public long[] Hits { get; } = new long[target.Outcomes.Count];
 
     public long Executions { get; set; }
 
     /// <summary>The CPU time that the whole process used while this target ran.</summary>
-    public TimeSpan Processor { get; set; }
+    public TimeSpan CpuTime { get; set; }
 
     public TimeSpan Elapsed { get; set; }
 
@@ -38,24 +38,24 @@ internal sealed class TargetResult(Target target)
     public int RateMin { get; } = target.RateMin;
 
     /// <summary>The number of executions per second of CPU time.</summary>
-    public double Rate => Executions / Math.Max(Processor.TotalSeconds, 1e-6);
+    public double Rate => Executions / Math.Max(CpuTime.TotalSeconds, 1e-6);
 
     /// <summary>The expected outcomes that were reached fewer than <see cref="HitsMin"/> times.</summary>
-    public IEnumerable<string> Rare => Reasons.Where((_, reason) => Hits[reason] < HitsMin);
+    public IEnumerable<string> RareOutcomes => Outcomes.Where((_, reason) => Hits[reason] < HitsMin);
 
-    public bool IsVoid => Rare.Any();
+    public bool IsVoid => RareOutcomes.Any();
 
-    public bool IsWell => Failures.Count == 0 && !IsVoid;
+    public bool HasPassed => Failures.Count == 0 && !IsVoid;
 }
 
 /// <summary>Fuzzes one target on several threads, in blocks of executions. A block is determined entirely by the seed and the block number.</summary>
-/// <param name="make">Creates an instance of the target. Each thread gets its own.</param>
+/// <param name="createTarget">Creates an instance of the target. Each thread gets its own.</param>
 /// <param name="seed">The random seed from which all inputs are generated.</param>
 /// <param name="jobs">The number of threads.</param>
-/// <param name="kept">Corpus inputs to use in addition to the target's own seed inputs.</param>
+/// <param name="storedInputs">Corpus inputs to use in addition to the target's own seed inputs.</param>
 /// <param name="hangLimit">An execution that takes longer than this counts as a hang. Null selects <see cref="HangLimitDefault"/>.</param>
 /// <param name="clock">Measures the duration of an execution. Null selects the system clock.</param>
-internal sealed class Campaign(Func<Target> make, ulong seed, int jobs, IReadOnlyList<Seed> kept, TimeSpan? hangLimit = null, TimeProvider? clock = null)
+internal sealed class Campaign(Func<Target> createTarget, ulong seed, int jobs, IReadOnlyList<Seed> storedInputs, TimeSpan? hangLimit = null, TimeProvider? clock = null)
 {
     /// <summary>The number of executions in a block. A stateful target is reset at the start of each block.</summary>
     public const int BlockExecutions = 2048;
@@ -66,49 +66,49 @@ internal sealed class Campaign(Func<Target> make, ulong seed, int jobs, IReadOnl
     /// <summary>The default time after which an execution counts as a hang.</summary>
     public static readonly TimeSpan HangLimitDefault = TimeSpan.FromSeconds(20);
 
-    private const int DeadlineEvery = 64;
+    private const int DeadlineCheckInterval = 64;
 
-    private static readonly TimeSpan LookForHangsEvery = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan HangCheckInterval = TimeSpan.FromSeconds(1);
 
     private readonly TimeSpan _hangLimit = hangLimit ?? HangLimitDefault;
     private readonly TimeProvider _clock = clock ?? TimeProvider.System;
 
     private readonly Lock _gate = new();
     private long _nextBlock;
-    private long _taken;
+    private long _executionsClaimed;
     private bool _stop;
 
     /// <summary>Runs until the given number of executions is complete or the time limit is reached.</summary>
     public TargetResult Run(long executions, TimeSpan? time)
     {
-        var result = new TargetResult(make());
+        var result = new TargetResult(createTarget());
         var before = Process.GetCurrentProcess().TotalProcessorTime;
         var watch = Stopwatch.StartNew();
-        var workers = Enumerable.Range(0, jobs).Select(_ => new Worker(this, make(), kept, result)).ToList();
+        var workers = Enumerable.Range(0, jobs).Select(_ => new Worker(this, createTarget(), storedInputs, result)).ToList();
         foreach (var worker in workers) worker.Start(executions, watch, time);
         foreach (var worker in workers)
         {
-            while (!worker.Join(LookForHangsEvery))
+            while (!worker.Join(HangCheckInterval))
             {
-                if (workers.Select(each => each.Hanging).FirstOrDefault(hanging => hanging is not null) is { } hanging) return Hung(result, hanging.Number, hanging.Input);
+                if (workers.Select(each => each.HungExecution).FirstOrDefault(hanging => hanging is not null) is { } hanging) return ReportHang(result, hanging.Number, hanging.Input);
             }
         }
 
         foreach (var worker in workers) worker.AddTo(result);
         result.Elapsed = watch.Elapsed;
-        result.Processor = Process.GetCurrentProcess().TotalProcessorTime - before;
+        result.CpuTime = Process.GetCurrentProcess().TotalProcessorTime - before;
         return result;
     }
 
     /// <summary>Replays one block of executions.</summary>
     public TargetResult RunBlock(long block)
     {
-        (_nextBlock, _taken) = (block, 0);
+        (_nextBlock, _executionsClaimed) = (block, 0);
         return Run(BlockExecutions, null);
     }
 
     // The hung thread cannot be stopped. It is left running, because the process exits soon.
-    private TargetResult Hung(TargetResult result, long number, byte[] input)
+    private TargetResult ReportHang(TargetResult result, long number, byte[] input)
     {
         result.Failures.Add(new Failure(result.Name, "hang", string.Create(CultureInfo.InvariantCulture, $"did not finish within {_hangLimit.TotalSeconds} s"), input, number / BlockExecutions));
         return result;
@@ -118,10 +118,10 @@ internal sealed class Campaign(Func<Target> make, ulong seed, int jobs, IReadOnl
     {
         lock (_gate)
         {
-            (block, count) = (_nextBlock, (int)Math.Min(BlockExecutions, executions - _taken));
+            (block, count) = (_nextBlock, (int)Math.Min(BlockExecutions, executions - _executionsClaimed));
             if (_stop || count <= 0) return false;
             _nextBlock++;
-            _taken += count;
+            _executionsClaimed += count;
             return true;
         }
     }
@@ -141,7 +141,7 @@ internal sealed class Campaign(Func<Target> make, ulong seed, int jobs, IReadOnl
         private readonly Campaign _campaign;
         private readonly Target _target;
         private readonly TargetResult _result;
-        private readonly Judge _judge;
+        private readonly InputRunner _runner;
         private readonly Mutator _mutator;
         private readonly long[] _hits;
         private Thread? _thread;
@@ -149,18 +149,18 @@ internal sealed class Campaign(Func<Target> make, ulong seed, int jobs, IReadOnl
         private long _number;
         private long _startedAt;
 
-        public Worker(Campaign campaign, Target target, IReadOnlyList<Seed> kept, TargetResult result)
+        public Worker(Campaign campaign, Target target, IReadOnlyList<Seed> storedInputs, TargetResult result)
         {
             (_campaign, _target, _result) = (campaign, target, result);
-            _judge = new Judge(target);
-            _hits = new long[target.Reasons.Count];
-            byte[][] corpus = [.. target.Seeds().Concat(kept).Select(each => each.Bytes)];
-            _mutator = new Mutator(corpus, target.Words, target.LengthMax, target.IsText);
-            foreach (var bytes in corpus) _judge.WarmUp(bytes);
+            _runner = new InputRunner(target);
+            _hits = new long[target.Outcomes.Count];
+            byte[][] corpus = [.. target.Seeds().Concat(storedInputs).Select(each => each.Bytes)];
+            _mutator = new Mutator(corpus, target.DictionaryTokens, target.LengthMax, target.IsText);
+            foreach (var bytes in corpus) _runner.WarmUp(bytes);
         }
 
         /// <summary>The number and input of the current execution if it has exceeded the hang limit, otherwise null. May be read from any thread.</summary>
-        public (long Number, byte[] Input)? Hanging
+        public (long Number, byte[] Input)? HungExecution
         {
             get
             {
@@ -184,7 +184,7 @@ internal sealed class Campaign(Func<Target> make, ulong seed, int jobs, IReadOnl
         {
             for (var i = 0; i < _hits.Length; i++) result.Hits[i] += _hits[i];
             result.Executions += _executions;
-            result.AllocatedMax = Math.Max(result.AllocatedMax, _judge.AllocatedMax);
+            result.AllocatedMax = Math.Max(result.AllocatedMax, _runner.AllocatedMax);
             (_target as IDisposable)?.Dispose();
         }
 
@@ -195,7 +195,7 @@ internal sealed class Campaign(Func<Target> make, ulong seed, int jobs, IReadOnl
                 _target.Reset();
                 for (var number = 0; number < count; number++)
                 {
-                    if (number % DeadlineEvery == 0 && time is { } limit && watch.Elapsed > limit) return;
+                    if (number % DeadlineCheckInterval == 0 && time is { } limit && watch.Elapsed > limit) return;
                     if (!RunOne(block, number)) break; // skip the rest of the block, so that a stateful target is reset
                 }
             }
@@ -203,25 +203,25 @@ internal sealed class Campaign(Func<Target> make, ulong seed, int jobs, IReadOnl
 
         private bool RunOne(long block, int number)
         {
-            var random = new FuzzRandom(_campaign.Seed(_target.Name), (ulong)((block * BlockExecutions) + number));
+            var random = new FuzzRandom(_campaign.DeriveTargetSeed(_target.Name), (ulong)((block * BlockExecutions) + number));
             var input = _mutator.Next(ref random);
             if (!random.OneIn(4)) _target.Repair(input);
             Volatile.Write(ref _number, (block * BlockExecutions) + number);
             Volatile.Write(ref _startedAt, _campaign._clock.GetTimestamp());
-            var verdict = _judge.Run(input, out var reason);
+            var violation = _runner.Run(input, out var reason);
             Volatile.Write(ref _startedAt, 0);
             _executions++;
-            if (verdict is null)
+            if (violation is null)
             {
                 _hits[reason]++;
                 return true;
             }
 
-            var shrunk = _target.IsStateful ? input.ToArray() : _judge.Shrink(input);
-            _campaign.Report(_result, new Failure(_target.Name, verdict.Value.Kind, verdict.Value.Text, shrunk, block));
+            var shrunk = _target.IsStateful ? input.ToArray() : _runner.Shrink(input);
+            _campaign.Report(_result, new Failure(_target.Name, violation.Value.Kind, violation.Value.Text, shrunk, block));
             return false;
         }
     }
 
-    private ulong Seed(string name) => seed ^ Xoshiro256.Hash(name);
+    private ulong DeriveTargetSeed(string name) => seed ^ Xoshiro256.Hash(name);
 }

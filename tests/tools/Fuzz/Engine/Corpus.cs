@@ -25,13 +25,13 @@ internal static class Corpus
     /// <summary>Writes a target's seed inputs as corpus files, overwriting existing ones. Returns the number of files written.</summary>
     public static int Write(string root, Target target)
     {
-        if (!target.KeepsSeeds) return 0;
+        if (!target.StoresSeedsInCorpus) return 0;
         var folder = Path.Combine(root, target.Name);
         System.IO.Directory.CreateDirectory(folder);
         var written = 0;
         foreach (var seed in target.Seeds())
         {
-            var isText = target.IsText && IsPlain(seed.Bytes);
+            var isText = target.IsText && IsPlainAscii(seed.Bytes);
             var file = Path.Combine(folder, seed.Name + (isText ? ".txt" : ".hex"));
             if (isText) File.WriteAllBytes(file, seed.Bytes);
             else File.WriteAllText(file, ToHex(seed.Bytes, $"{target.Name}: {seed.Name}"));
@@ -52,6 +52,6 @@ internal static class Corpus
     private static byte[] FromHex(string[] lines) => Convert.FromHexString(string.Concat(lines.Select(line => line.Split('#')[0].Trim())));
 
     // True for printable ASCII with LF line endings, which neither a checkout nor an editor would alter.
-    private static bool IsPlain(byte[] bytes) =>
-        bytes.Length > 0 && bytes.AsSpan().IndexOfAnyExceptInRange((byte)' ', (byte)'~') is var odd && (odd < 0 || bytes.All(one => one is (byte)'\n' or >= (byte)' ' and <= (byte)'~'));
+    private static bool IsPlainAscii(byte[] bytes) =>
+        bytes.Length > 0 && bytes.AsSpan().IndexOfAnyExceptInRange((byte)' ', (byte)'~') is var firstNonPrintable && (firstNonPrintable < 0 || bytes.All(one => one is (byte)'\n' or >= (byte)' ' and <= (byte)'~'));
 }

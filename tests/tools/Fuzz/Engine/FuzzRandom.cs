@@ -16,5 +16,5 @@ internal struct FuzzRandom(ulong seed, ulong number)
     public bool OneIn(int times) => Next(times) == 0;
 
     /// <summary>Returns a random item of a list.</summary>
-    public T Of<T>(IReadOnlyList<T> list) => list[Next(list.Count)];
+    public T Pick<T>(IReadOnlyList<T> list) => list[Next(list.Count)];
 }

@@ -3,11 +3,11 @@ using System.Buffers.Binary;
 namespace Membership.Fuzz.Engine;
 
 /// <summary>Mutates inputs in ways that tend to break parsers. It changes bits, bytes, machine words, lengths and counts; inserts boundary values and dictionary tokens; and moves, truncates and splices ranges.</summary>
-internal sealed class Mutator(IReadOnlyList<byte[]> corpus, IReadOnlyList<byte[]> words, int lengthMax, bool isText)
+internal sealed class Mutator(IReadOnlyList<byte[]> corpus, IReadOnlyList<byte[]> dictionary, int lengthMax, bool isText)
 {
     private const int StepsMax = 6;
 
-    private static readonly ulong[] Interesting =
+    private static readonly ulong[] BoundaryValues =
     [
         0, 1, 2, 3, 4, 7, 8, 15, 16, 31, 32, 63, 64, 65, 100, 127, 128, 129, 255, 256, 257, 511, 512, 1000, 1023, 1024, 4095, 4096, 32767, 32768, 65535, 65536,
         (1 << 20) - 1, 1 << 20, 1 << 24, int.MaxValue - 1, int.MaxValue, 1UL << 31, uint.MaxValue - 1, uint.MaxValue, 1UL << 32, 1UL << 56, ulong.MaxValue / 4,
@@ -25,9 +25,9 @@ internal sealed class Mutator(IReadOnlyList<byte[]> corpus, IReadOnlyList<byte[]
     /// <summary>Returns a mutated input, which is valid until the next call.</summary>
     public Span<byte> Next(ref FuzzRandom random)
     {
-        Load(random.Of(corpus));
+        Load(random.Pick(corpus));
         if (random.OneIn(12)) return _buffer.AsSpan(0, _length);
-        for (var steps = 1 + Math.Min(random.Next(StepsMax), random.Next(StepsMax)); steps > 0; steps--) Step(ref random);
+        for (var steps = 1 + Math.Min(random.Next(StepsMax), random.Next(StepsMax)); steps > 0; steps--) MutateOnce(ref random);
         return _buffer.AsSpan(0, _length);
     }
 
@@ -37,7 +37,7 @@ internal sealed class Mutator(IReadOnlyList<byte[]> corpus, IReadOnlyList<byte[]
         bytes.AsSpan(0, _length).CopyTo(_buffer);
     }
 
-    private void Step(ref FuzzRandom random)
+    private void MutateOnce(ref FuzzRandom random)
     {
         switch (random.Next(isText ? 17 : 14))
         {
@@ -52,8 +52,8 @@ internal sealed class Mutator(IReadOnlyList<byte[]> corpus, IReadOnlyList<byte[]
             case 8: _length = random.Next(_length + 1); break;
             case 9: Extend(ref random); break;
             case 10: Splice(ref random); break;
-            case 11: PutWord(ref random); break;
-            case 12: BreakLength(ref random); break;
+            case 11: InsertDictionaryToken(ref random); break;
+            case 12: CorruptLengthField(ref random); break;
             case 13: Repeat(ref random); break;
             case 14: MoveLine(ref random); break;
             case 15: RemoveLine(ref random); break;
@@ -82,15 +82,15 @@ internal sealed class Mutator(IReadOnlyList<byte[]> corpus, IReadOnlyList<byte[]
     {
         var width = 1 << random.Next(4);
         if (_length < width) return;
-        Write(random.Next(_length - width + 1), width, Interesting[random.Next(Interesting.Length)], random.OneIn(3));
+        Write(random.Next(_length - width + 1), width, BoundaryValues[random.Next(BoundaryValues.Length)], random.OneIn(3));
     }
 
     private void AddSmall(ref FuzzRandom random)
     {
         var width = 1 << random.Next(4);
         if (_length < width) return;
-        var (at, isBig) = (random.Next(_length - width + 1), random.OneIn(3));
-        Write(at, width, Read(at, width, isBig) + (ulong)(long)(random.Next(71) - 35), isBig);
+        var (at, isBigEndian) = (random.Next(_length - width + 1), random.OneIn(3));
+        Write(at, width, Read(at, width, isBigEndian) + (ulong)(long)(random.Next(71) - 35), isBigEndian);
     }
 
     private void CopyWithin(ref FuzzRandom random)
@@ -112,7 +112,7 @@ internal sealed class Mutator(IReadOnlyList<byte[]> corpus, IReadOnlyList<byte[]
 
     private void Splice(ref FuzzRandom random)
     {
-        var other = random.Of(corpus);
+        var other = random.Pick(corpus);
         if (other.Length == 0) return;
         var from = random.Next(other.Length);
         var count = 1 + random.Next(other.Length - from);
@@ -121,17 +121,17 @@ internal sealed class Mutator(IReadOnlyList<byte[]> corpus, IReadOnlyList<byte[]
         Insert(at, other.AsSpan(from, count));
     }
 
-    private void PutWord(ref FuzzRandom random)
+    private void InsertDictionaryToken(ref FuzzRandom random)
     {
-        if (words.Count == 0) return;
-        var word = random.Of(words);
+        if (dictionary.Count == 0) return;
+        var word = random.Pick(dictionary);
         var at = random.Next(_length + 1);
         if (random.OneIn(2)) Insert(at, word);
         else word.AsSpan(0, Math.Min(word.Length, _length - at)).CopyTo(_buffer.AsSpan(at));
     }
 
     /// <summary>Finds a number that looks like a length or count field, and either corrupts it or truncates the data that it describes.</summary>
-    private void BreakLength(ref FuzzRandom random)
+    private void CorruptLengthField(ref FuzzRandom random)
     {
         if (_length < 2) return;
         var start = random.Next(_length);
@@ -139,17 +139,17 @@ internal sealed class Mutator(IReadOnlyList<byte[]> corpus, IReadOnlyList<byte[]
         {
             var at = (start + tried) % _length;
             var width = 1 << random.Next(4);
-            var isBig = random.OneIn(3);
+            var isBigEndian = random.OneIn(3);
             if (at + width > _length) continue;
-            var value = Read(at, width, isBig);
+            var value = Read(at, width, isBigEndian);
             var rest = (ulong)(_length - at - width);
             if (value == 0 || value > rest + 40) continue;
             switch (random.Next(5))
             {
-                case 0: Write(at, width, value + 1, isBig); break;
-                case 1: Write(at, width, value - 1, isBig); break;
-                case 2: Write(at, width, rest, isBig); break;
-                case 3: Write(at, width, Interesting[random.Next(Interesting.Length)], isBig); break;
+                case 0: Write(at, width, value + 1, isBigEndian); break;
+                case 1: Write(at, width, value - 1, isBigEndian); break;
+                case 2: Write(at, width, rest, isBigEndian); break;
+                case 3: Write(at, width, BoundaryValues[random.Next(BoundaryValues.Length)], isBigEndian); break;
                 default: _length = at + width + (int)Math.Min(rest, value > 0 ? value - 1 : 0); break;
             }
             return;
@@ -168,18 +168,18 @@ internal sealed class Mutator(IReadOnlyList<byte[]> corpus, IReadOnlyList<byte[]
 
     private void MoveLine(ref FuzzRandom random)
     {
-        var (from, count) = Line(ref random);
+        var (from, count) = PickLine(ref random);
         if (count is 0 or > 256) return;
         Span<byte> line = stackalloc byte[256];
         _buffer.AsSpan(from, count).CopyTo(line);
         if (random.OneIn(2)) Remove(from, count);
-        var (to, _) = Line(ref random);
+        var (to, _) = PickLine(ref random);
         Insert(to, line[..count]);
     }
 
     private void RemoveLine(ref FuzzRandom random)
     {
-        var (from, count) = Line(ref random);
+        var (from, count) = PickLine(ref random);
         Remove(from, count);
     }
 
@@ -190,7 +190,7 @@ internal sealed class Mutator(IReadOnlyList<byte[]> corpus, IReadOnlyList<byte[]
         else _buffer[random.Next(_length)] = one;
     }
 
-    private (int From, int Count) Line(ref FuzzRandom random)
+    private (int From, int Count) PickLine(ref FuzzRandom random)
     {
         if (_length == 0) return (0, 0);
         var text = _buffer.AsSpan(0, _length);
@@ -200,11 +200,11 @@ internal sealed class Mutator(IReadOnlyList<byte[]> corpus, IReadOnlyList<byte[]
         return (from, (end < 0 ? _length - from : end + 1));
     }
 
-    private static ReadOnlySpan<byte> RandomBytes(ref FuzzRandom random, Span<byte> room)
+    private static ReadOnlySpan<byte> RandomBytes(ref FuzzRandom random, Span<byte> buffer)
     {
-        room = room[..(1 + random.Next(room.Length))];
-        foreach (ref var one in room) one = (byte)random.NextUInt64();
-        return room;
+        buffer = buffer[..(1 + random.Next(buffer.Length))];
+        foreach (ref var one in buffer) one = (byte)random.NextUInt64();
+        return buffer;
     }
 
     private void Insert(int at, ReadOnlySpan<byte> bytes)
@@ -224,18 +224,18 @@ internal sealed class Mutator(IReadOnlyList<byte[]> corpus, IReadOnlyList<byte[]
         _length -= count;
     }
 
-    private ulong Read(int at, int width, bool isBig)
+    private ulong Read(int at, int width, bool isBigEndian)
     {
         Span<byte> word = stackalloc byte[8];
         word.Clear();
         var from = _buffer.AsSpan(at, width);
-        if (!isBig) from.CopyTo(word);
+        if (!isBigEndian) from.CopyTo(word);
         else for (var i = 0; i < width; i++) word[i] = from[width - 1 - i];
         return BinaryPrimitives.ReadUInt64LittleEndian(word);
     }
 
-    private void Write(int at, int width, ulong value, bool isBig)
+    private void Write(int at, int width, ulong value, bool isBigEndian)
     {
-        for (var i = 0; i < width; i++) _buffer[at + (isBig ? width - 1 - i : i)] = (byte)(value >> (8 * i));
+        for (var i = 0; i < width; i++) _buffer[at + (isBigEndian ? width - 1 - i : i)] = (byte)(value >> (8 * i));
     }
 }

@@ -10,16 +10,16 @@ internal abstract class Target
     public abstract string Name { get; }
 
     /// <summary>The names of all expected outcomes of an execution. A campaign that rarely reaches one of them is void (inconclusive).</summary>
-    public abstract IReadOnlyList<string> Reasons { get; }
+    public abstract IReadOnlyList<string> Outcomes { get; }
 
     /// <summary>Returns the seed inputs: output of the real encoders, and an input that leads to each expected outcome.</summary>
     public abstract IEnumerable<Seed> Seeds();
 
     /// <summary>Whether the seed inputs are stored as corpus files, so that a format change is detected. False for seeds generated from the proto files, which change often.</summary>
-    public virtual bool KeepsSeeds => true;
+    public virtual bool StoresSeedsInCorpus => true;
 
     /// <summary>The fuzzing dictionary: keywords and constants of the input format.</summary>
-    public virtual IReadOnlyList<byte[]> Words => [];
+    public virtual IReadOnlyList<byte[]> DictionaryTokens => [];
 
     /// <summary>The maximum length of an input, in bytes.</summary>
     public virtual int LengthMax => 1024;
@@ -54,9 +54,9 @@ internal abstract class Target
     {
     }
 
-    /// <summary>Parses one input and returns the index of its outcome in <see cref="Reasons"/>. Any exception counts as a crash.</summary>
+    /// <summary>Parses one input and returns the index of its outcome in <see cref="Outcomes"/>. Any exception counts as a crash.</summary>
     public abstract int Run(ReadOnlySpan<byte> input);
 }
 
 /// <summary>Thrown when a parser violates a property that its fuzz target checks.</summary>
-internal sealed class BrokenPromiseException(string message) : Exception(message);
+internal sealed class PropertyViolationException(string message) : Exception(message);

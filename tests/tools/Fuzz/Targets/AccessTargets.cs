@@ -11,25 +11,25 @@ using Membership.Witness;
 namespace Membership.Fuzz.Targets;
 
 /// <summary>Classifies the error messages of parsers that report a rejection as text.</summary>
-internal static class Sentences
+internal static class ErrorMessages
 {
     /// <summary>Returns the index of the first known fragment that an error message contains. An unknown message fails the execution, so each new message must be added to the target's list.</summary>
-    public static int Find(string[] known, string sentence)
+    public static int Find(string[] knownFragments, string message)
     {
-        var index = Array.FindIndex(known, piece => sentence.Contains(piece, StringComparison.Ordinal));
-        return index >= 0 ? index : throw new BrokenPromiseException($"the error message matches no expected outcome: {sentence}");
+        var index = Array.FindIndex(knownFragments, fragment => message.Contains(fragment, StringComparison.Ordinal));
+        return index >= 0 ? index : throw new PropertyViolationException($"the error message matches no expected outcome: {message}");
     }
 }
 
 /// <summary>Fuzzes the hello message, the first message that a node sends to a witness.</summary>
 internal sealed class WitnessHelloTarget : Target
 {
-    private static readonly string[] Texts =
+    private static readonly string[] ErrorFragments =
         ["the cluster name is", "the node name is", "is not between 1 and 65535", "the digest is", "unknown algorithm ", "unknown tie-breaker ", "the tie-breaker's node list", "the lease of", "the settling time of"];
 
     public override string Name => "witness/hello";
 
-    public override IReadOnlyList<string> Reasons { get; } =
+    public override IReadOnlyList<string> Outcomes { get; } =
         ["taken", "no message", "cluster", "node name", "node", "digest", "method", "tie-breaker", "tie-breaker's nodes", "lease", "settling time"];
 
     // Allows for Google.Protobuf's reader and for the error message.
@@ -41,17 +41,17 @@ internal sealed class WitnessHelloTarget : Target
 
     public override IEnumerable<Seed> Seeds()
     {
-        yield return Of("good", _ => { });
-        yield return Of("list", hello => hello.TieNodes.AddRange([1, 2, 3]));
-        yield return Of("cluster", hello => hello.Cluster = "../etc");
-        yield return Of("node-name", hello => hello.NodeName = "");
-        yield return Of("node", hello => hello.Node = 70000);
-        yield return Of("digest", hello => hello.ConfigDigest = "none");
-        yield return Of("method", hello => hello.Method = (WitnessMethod)9);
-        yield return Of("tie", hello => hello.Tie = (WitnessTie)9);
-        yield return Of("tie-nodes", hello => hello.TieNodes.Add(0));
-        yield return Of("lease", hello => hello.LeaseMs = 1);
-        yield return Of("settle", hello => hello.SettleMs = 0);
+        yield return CreateSeed("good", _ => { });
+        yield return CreateSeed("list", hello => hello.TieNodes.AddRange([1, 2, 3]));
+        yield return CreateSeed("cluster", hello => hello.Cluster = "../etc");
+        yield return CreateSeed("node-name", hello => hello.NodeName = "");
+        yield return CreateSeed("node", hello => hello.Node = 70000);
+        yield return CreateSeed("digest", hello => hello.ConfigDigest = "none");
+        yield return CreateSeed("method", hello => hello.Method = (WitnessMethod)9);
+        yield return CreateSeed("tie", hello => hello.Tie = (WitnessTie)9);
+        yield return CreateSeed("tie-nodes", hello => hello.TieNodes.Add(0));
+        yield return CreateSeed("lease", hello => hello.LeaseMs = 1);
+        yield return CreateSeed("settle", hello => hello.SettleMs = 0);
         yield return new Seed("no-message", [0xff]);
     }
 
@@ -59,11 +59,11 @@ internal sealed class WitnessHelloTarget : Target
     {
         var bytes = input.ToArray();
         if (Protobuf.Read(WitnessHello.Parser, bytes) is not { } message) return 1;
-        if (WitnessCodec.FromProto(message, out var why) is not null) return 0;
-        return 2 + Sentences.Find(Texts, why);
+        if (WitnessCodec.FromProto(message, out var error) is not null) return 0;
+        return 2 + ErrorMessages.Find(ErrorFragments, error);
     }
 
-    internal static WitnessHello Hello() => new()
+    internal static WitnessHello CreateValidHello() => new()
     {
         Cluster = "web",
         NodeName = "n1",
@@ -77,9 +77,9 @@ internal sealed class WitnessHelloTarget : Target
         SettleMs = 1000,
     };
 
-    private static Seed Of(string name, Action<WitnessHello> change)
+    private static Seed CreateSeed(string name, Action<WitnessHello> change)
     {
-        var hello = Hello();
+        var hello = CreateValidHello();
         change(hello);
         return new Seed(name, hello.ToByteArray());
     }
@@ -88,13 +88,13 @@ internal sealed class WitnessHelloTarget : Target
 /// <summary>Fuzzes the report in which a node describes its view to a witness.</summary>
 internal sealed class WitnessReportTarget : Target
 {
-    private static readonly string[] Texts = ["the report number is 0", "has no valid ring id", "unknown heuristics", "the member count", "not valid node ids in ascending order", "does not contain the reporting node", "representative"];
+    private static readonly string[] ErrorFragments = ["the report number is 0", "has no valid ring id", "unknown heuristics", "the member count", "not valid node ids in ascending order", "does not contain the reporting node", "representative"];
 
-    private readonly SessionHello _from = WitnessCodec.FromProto(WitnessHelloTarget.Hello(), out _)!; // not null: this hello is valid
+    private readonly SessionHello _senderHello = WitnessCodec.FromProto(WitnessHelloTarget.CreateValidHello(), out _)!; // not null: this hello is valid
 
     public override string Name => "witness/report";
 
-    public override IReadOnlyList<string> Reasons { get; } = ["taken", "no message", "number", "ring", "heuristics", "number of members", "members", "without itself", "representative"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["taken", "no message", "number", "ring", "heuristics", "number of members", "members", "without itself", "representative"];
 
     public override long AllocationMax(int length) => (200L * length) + (16 * 1024);
 
@@ -104,14 +104,14 @@ internal sealed class WitnessReportTarget : Target
 
     public override IEnumerable<Seed> Seeds()
     {
-        yield return Of("good", _ => { });
-        yield return Of("number", report => report.Number = 0);
-        yield return Of("ring", report => report.Ring = null);
-        yield return Of("heuristics", report => report.Heuristics = (Heuristics)9);
-        yield return Of("members", report => report.Members.Clear());
-        yield return Of("order", report => report.Members.Add(report.Members[0].Clone()));
-        yield return Of("without-itself", report => report.Members.RemoveAt(0));
-        yield return Of("representative", report => report.Ring.Representative = 9);
+        yield return CreateSeed("good", _ => { });
+        yield return CreateSeed("number", report => report.Number = 0);
+        yield return CreateSeed("ring", report => report.Ring = null);
+        yield return CreateSeed("heuristics", report => report.Heuristics = (Heuristics)9);
+        yield return CreateSeed("members", report => report.Members.Clear());
+        yield return CreateSeed("order", report => report.Members.Add(report.Members[0].Clone()));
+        yield return CreateSeed("without-itself", report => report.Members.RemoveAt(0));
+        yield return CreateSeed("representative", report => report.Ring.Representative = 9);
         yield return new Seed("no-message", [0xff]);
     }
 
@@ -119,11 +119,11 @@ internal sealed class WitnessReportTarget : Target
     {
         var bytes = input.ToArray();
         if (Protobuf.Read(WitnessReport.Parser, bytes) is not { } message) return 1;
-        if (WitnessCodec.FromProto(message, _from, out var why) is not null) return 0;
-        return 2 + Sentences.Find(Texts, why);
+        if (WitnessCodec.FromProto(message, _senderHello, out var error) is not null) return 0;
+        return 2 + ErrorMessages.Find(ErrorFragments, error);
     }
 
-    private static Seed Of(string name, Action<WitnessReport> change)
+    private static Seed CreateSeed(string name, Action<WitnessReport> change)
     {
         var report = new WitnessReport { Number = 1, Ring = new WitnessRing { Representative = 1, Sequence = 4, Incarnation = 11 }, Heuristics = Heuristics.None, TotalVotes = 3, PrimaryEpoch = 2 };
         report.Members.Add(new WitnessMember { Node = 1, Boot = 11, Votes = 1 });
@@ -140,7 +140,7 @@ internal sealed class RoleTarget : Target
 
     public override string Name => "access/roles";
 
-    public override IReadOnlyList<string> Reasons { get; } = ["no entry", "nobody", "a certificate has a role", "a process has a role"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["no entry", "nobody", "a certificate has a role", "a process has a role"];
 
     public override bool IsText => true;
 
@@ -149,16 +149,16 @@ internal sealed class RoleTarget : Target
     // Allows for a string per line and name, an object per entry and a message per access decision.
     public override long AllocationMax(int length) => (40L * length) + (32 * 1024);
 
-    public override IReadOnlyList<byte[]> Words { get; } = [.. new[] { "user:", "group:", "cert:", "others", "*", "alice", "ops", "1000", "50", "\n", "spiffe://web/a", ":" }.Select(Encoding.ASCII.GetBytes)];
+    public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[] { "user:", "group:", "cert:", "others", "*", "alice", "ops", "1000", "50", "\n", "spiffe://web/a", ":" }.Select(Encoding.ASCII.GetBytes)];
 
     public override IEnumerable<Seed> Seeds()
     {
-        yield return Yaml.Text("user", "user:alice\ngroup:ops\n");
-        yield return Yaml.Text("certificate", "cert:spiffe://web/a\n");
-        yield return Yaml.Text("any-certificate", "cert:*\n");
-        yield return Yaml.Text("others", "others\n");
-        yield return Yaml.Text("unknown-user", "user:nobody-here\n");
-        yield return Yaml.Text("no-entry", "alice\n");
+        yield return Yaml.TextSeed("user", "user:alice\ngroup:ops\n");
+        yield return Yaml.TextSeed("certificate", "cert:spiffe://web/a\n");
+        yield return Yaml.TextSeed("any-certificate", "cert:*\n");
+        yield return Yaml.TextSeed("others", "others\n");
+        yield return Yaml.TextSeed("unknown-user", "user:nobody-here\n");
+        yield return Yaml.TextSeed("no-entry", "alice\n");
     }
 
     public override int Run(ReadOnlySpan<byte> input)
@@ -166,11 +166,11 @@ internal sealed class RoleTarget : Target
         string[] lines = Encoding.UTF8.GetString(input).Split('\n');
         List<RoleGrant> grants = [.. lines.Select((line, i) => RoleGrant.Parse(RoleText.Grantable[i % RoleText.Grantable.Count], line, $"api.roles[{i}]")).OfType<RoleGrant>()];
         if (grants.Count == 0) return 0;
-        var book = new RoleAssignments(grants, Accounts, 990);
-        if (book.ResolveRole(new Caller.Anonymous()).Role != Role.Unspecified) throw new BrokenPromiseException("an anonymous caller was granted a role");
-        var process = book.ResolveRole(new Caller.Process(new UnixPeer(1, 1000, 1000), [50]));
-        var certificate = book.ResolveRole(new Caller.Certificate([.. lines.Take(3), "spiffe://web/a"]));
-        if (process.Role != Role.Unspecified && !grants.Exists(grant => grant.Role == process.Role && grant.Kind != Grantee.Certificate)) throw new BrokenPromiseException("a process was given a role that no entry grants");
+        var assignments = new RoleAssignments(grants, Accounts, 990);
+        if (assignments.ResolveRole(new Caller.Anonymous()).Role != Role.Unspecified) throw new PropertyViolationException("an anonymous caller was granted a role");
+        var process = assignments.ResolveRole(new Caller.Process(new UnixPeer(1, 1000, 1000), [50]));
+        var certificate = assignments.ResolveRole(new Caller.Certificate([.. lines.Take(3), "spiffe://web/a"]));
+        if (process.Role != Role.Unspecified && !grants.Exists(grant => grant.Role == process.Role && grant.Kind != Grantee.Certificate)) throw new PropertyViolationException("a process was given a role that no entry grants");
         return process.Role != Role.Unspecified ? 3 : certificate.Role != Role.Unspecified ? 2 : 1;
     }
 }

@@ -8,83 +8,83 @@ namespace Membership.Fuzz.Targets;
 /// <summary>An in-memory cluster of complete nodes, for fuzzing with arbitrary packets from an authenticated member.</summary>
 internal sealed class Cluster : IdealCluster<Cluster.Host>, IDisposable
 {
-    private readonly bool _isSealedForReal;
+    private readonly bool _usesRealCipher;
 
-    public Cluster(int nodes, bool isSealedForReal) : base(nodes)
+    public Cluster(int nodes, bool usesRealCipher) : base(nodes)
     {
-        _isSealedForReal = isSealedForReal;
+        _usesRealCipher = usesRealCipher;
         for (var i = 0; i < nodes; i++) Nodes.Add(new Host(this, i));
     }
 
     public static ClusterKey Key { get; } = new(1, true, [.. Enumerable.Range(0, 32).Select(i => (byte)(7 * i))]);
 
-    public static LinkId A { get; } = new(0);
+    public static LinkId FirstLink { get; } = new(0);
 
     /// <summary>If not null, collects the datagrams sent to the first node.</summary>
-    public List<byte[]>? Recording { get; set; }
+    public List<byte[]>? RecordedDatagrams { get; set; }
 
     /// <summary>Creates two nodes with a common view, for targets that fuzz the code behind decryption.</summary>
-    public static Cluster FormedPair()
+    public static Cluster CreateFormedPair()
     {
-        var pair = new Cluster(2, isSealedForReal: false);
+        var pair = new Cluster(2, usesRealCipher: false);
         pair.Form();
         return pair;
     }
 
-    public ICipherSuite Ciphers() => _isSealedForReal ? new AesGcmSuite() : new PlainSuite();
+    public ICipherSuite CreateCipherSuite() => _usesRealCipher ? new AesGcmSuite() : new PlaintextCipherSuite();
 
-    public override void Carry(NodeId from, NodeId to, LinkId link, ReadOnlySpan<byte> datagram)
+    public override void SendDatagram(NodeId from, NodeId to, LinkId link, ReadOnlySpan<byte> datagram)
     {
-        if (to == Table[0]) Recording?.Add(datagram.ToArray());
-        base.Carry(from, to, link, datagram);
+        if (to == Table[0]) RecordedDatagrams?.Add(datagram.ToArray());
+        base.SendDatagram(from, to, link, datagram);
     }
 
-    public void Dispose() => End();
+    public void Dispose() => DisposeNodes();
 
     /// <summary>Hosts one node and counts the malformed packets that it rejects.</summary>
     internal sealed class Host : IdealHost, INodeObserver
     {
         public Host(Cluster cluster, int position) : base(cluster, cluster.Table[position], cluster.Table)
         {
-            Boot = Boot with { High = 77 };   // must match the stored corpus inputs
+            Incarnation = Incarnation with { High = 77 };   // must match the stored corpus inputs
             var links = new LinkOptions { ClusterName = "fuzz", Nodes = Table, Self = Id, Keys = [Key], ConfigurationDigest = 42 };
-            Build(links, new TotemOptions { Nodes = Table, Self = Id, WindowFrames = 1024 }, Table, cluster.Ciphers(), position);
+            Build(links, new TotemOptions { Nodes = Table, Self = Id, WindowFrames = 1024 }, Table, cluster.CreateCipherSuite(), position);
         }
 
-        public long Malformed { get; private set; }
+        public long MalformedCount { get; private set; }
 
         public void LogEvent(NodeLogEvent nodeEvent)
         {
-            if (nodeEvent is NodeLogEvent.Ring { Event: TotemLogEvent.Malformed }) Malformed++;
+            if (nodeEvent is NodeLogEvent.Ring { Event: TotemLogEvent.Malformed }) MalformedCount++;
         }
     }
 }
 
 /// <summary>Impersonates node 2 with its key and incarnation, and encrypts arbitrary bodies for node 1.</summary>
-internal sealed class Forger : IDisposable
+internal sealed class DatagramForger : IDisposable
 {
     private static readonly NodeId Sender = new(2);
 
     private readonly ICipher _traffic;
     private readonly ICipher _handshake;
-    private readonly KeyRing _ring;
-    private readonly IncarnationId _boot;
+    private readonly KeyRing _keyRing;
+    private readonly IncarnationId _incarnation;
     private readonly byte[] _datagram = new byte[ushort.MaxValue];
     private ulong _counter = 1_000_000;
 
-    public Forger(Cluster cluster)
+    public DatagramForger(Cluster cluster)
     {
-        _boot = cluster.Nodes[1].Boot;
-        _ring = new KeyRing([Cluster.Key], "fuzz", cluster.Ciphers());
-        _traffic = _ring.CreateTrafficCipher(0, Sender, _boot, Cluster.A, SealAlgorithm.AesGcm);
-        _handshake = _ring.HandshakeCipher(0);
+        _incarnation = cluster.Nodes[1].Incarnation;
+        _keyRing = new KeyRing([Cluster.Key], "fuzz", cluster.CreateCipherSuite());
+        _traffic = _keyRing.CreateTrafficCipher(0, Sender, _incarnation, Cluster.FirstLink, SealAlgorithm.AesGcm);
+        _handshake = _keyRing.HandshakeCipher(0);
     }
 
     /// <summary>Returns an encrypted datagram with this body, which is valid until the next call.</summary>
     public ReadOnlySpan<byte> Seal(ReadOnlySpan<byte> body, bool isHandshake = false)
     {
         var datagram = _datagram.AsSpan(0, WireHeader.Overhead + body.Length);
-        var header = new WireHeader(1, isHandshake ? WireClass.Handshake : WireClass.Sealed, 1, Cluster.A, Sender, datagram.Length, ++_counter, _boot.Short);
+        var header = new WireHeader(1, isHandshake ? WireClass.Handshake : WireClass.Sealed, 1, Cluster.FirstLink, Sender, datagram.Length, ++_counter, _incarnation.Short);
         header.Write(datagram);
         Span<byte> nonce = stackalloc byte[WireHeader.NonceBytes];
         header.WriteNonce(nonce);
@@ -95,12 +95,12 @@ internal sealed class Forger : IDisposable
     public void Dispose()
     {
         _traffic.Dispose();
-        _ring.Dispose();
+        _keyRing.Dispose();
     }
 }
 
 /// <summary>A fake cipher suite that does not encrypt and uses a key byte as the tag. For targets that fuzz the code behind decryption, where only the body matters.</summary>
-internal sealed class PlainSuite : ICipherSuite
+internal sealed class PlaintextCipherSuite : ICipherSuite
 {
     public ICipher Create(ReadOnlySpan<byte> key) => new Cipher(key[0]);
 

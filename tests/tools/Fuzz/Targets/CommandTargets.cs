@@ -18,7 +18,7 @@ internal sealed class UnitsTarget : Target
 {
     public override string Name => "configuration/units";
 
-    public override IReadOnlyList<string> Reasons { get; } = ["duration", "no duration", "size", "no size", "address and port", "no address and port", "address", "no address"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["duration", "no duration", "size", "no size", "address and port", "no address and port", "address", "no address"];
 
     public override bool IsText => true;
 
@@ -27,7 +27,7 @@ internal sealed class UnitsTarget : Target
     // Each character takes two bytes in a string, and each address is an object.
     public override long AllocationMax(int length) => (64L * length) + 4096;
 
-    public override IReadOnlyList<byte[]> Words { get; } = [.. new[] { "us", "ms", "s", "m", "h", "B", "KiB", "MiB", "GiB", ".", "0", "9223372036854775807", "79228162514264337593543950335", "[", "]", ":", "%eth0", "::", "fd00::1" }.Select(Encoding.ASCII.GetBytes)];
+    public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[] { "us", "ms", "s", "m", "h", "B", "KiB", "MiB", "GiB", ".", "0", "9223372036854775807", "79228162514264337593543950335", "[", "]", ":", "%eth0", "::", "fd00::1" }.Select(Encoding.ASCII.GetBytes)];
 
     public override IEnumerable<Seed> Seeds()
     {
@@ -35,7 +35,7 @@ internal sealed class UnitsTarget : Target
         {
             ("duration", "0250ms"), ("duration-fraction", "01.5s"), ("no-duration", "0fast"), ("size", "164KiB"), ("no-size", "164kb"), ("end-point", "210.0.0.1:5405"), ("end-point-6", "2[fd00::1]:5405"),
             ("no-end-point", "2localhost:80"), ("address", "310.0.0.1"), ("address-6", "3fe80::1%eth0"), ("no-address", "310.1"),
-        }) yield return Yaml.Text(name, text);
+        }) yield return Yaml.TextSeed(name, text);
     }
 
     public override int Run(ReadOnlySpan<byte> input)
@@ -46,10 +46,10 @@ internal sealed class UnitsTarget : Target
         {
             case 0:
                 if (!Units.TryParseDuration(text, out var duration)) return 1;
-                return Units.TryParseDuration(Units.Format(duration), out var again) && again == duration ? 0 : throw new BrokenPromiseException("a duration does not round-trip");
+                return Units.TryParseDuration(Units.Format(duration), out var again) && again == duration ? 0 : throw new PropertyViolationException("a duration does not round-trip");
             case 1:
                 if (!Units.TryParseSize(text, out var size)) return 3;
-                return Units.TryParseSize(Units.Format(size), out var same) && same == size ? 2 : throw new BrokenPromiseException("a size does not round-trip");
+                return Units.TryParseSize(Units.Format(size), out var same) && same == size ? 2 : throw new PropertyViolationException("a size does not round-trip");
             case 2: return NodeAddress.TryParseEndPoint(text, out _) ? 4 : 5;
             default: return ForeignAddress.Parse(text) is null ? 7 : 6;
         }
@@ -57,11 +57,11 @@ internal sealed class UnitsTarget : Target
 }
 
 /// <summary>Fuzzes the values of mbr's options. The first byte selects the parser: duration, size or node list.</summary>
-internal sealed class DurationTarget : Target
+internal sealed class CliOptionValuesTarget : Target
 {
     public override string Name => "cli/values";
 
-    public override IReadOnlyList<string> Reasons { get; } = ["duration", "no duration", "size", "no size, or out of range", "nodes", "no nodes"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["duration", "no duration", "size", "no size, or out of range", "nodes", "no nodes"];
 
     public override bool IsText => true;
 
@@ -72,7 +72,7 @@ internal sealed class DurationTarget : Target
 
     public override int RateMin => 5_000;
 
-    public override IReadOnlyList<byte[]> Words { get; } = [.. new[] { "us", "ms", "s", "m", "h", "kB", "KiB", "MiB", "MB", "n1=10.0.0.1:5405", ",", "+", "=", "[fd00::1]:1" }.Select(Encoding.ASCII.GetBytes)];
+    public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[] { "us", "ms", "s", "m", "h", "kB", "KiB", "MiB", "MB", "n1=10.0.0.1:5405", ",", "+", "=", "[fd00::1]:1" }.Select(Encoding.ASCII.GetBytes)];
 
     public override IEnumerable<Seed> Seeds()
     {
@@ -80,7 +80,7 @@ internal sealed class DurationTarget : Target
         {
             ("duration", "0500ms"), ("duration-plain", "03"), ("no-duration", "0soon"), ("size", "116KiB"), ("too-large", "1999MiB"), ("no-size", "1big"), ("nodes", "2n1=10.0.0.1:5405,n2=10.0.0.2:5405"),
             ("two-links", "2n1=10.0.0.1+10.1.0.1,n2=10.0.0.2+10.1.0.2"), ("no-nodes", "2n1"), ("twice", "2n1=10.0.0.1,n1=10.0.0.2"),
-        }) yield return Yaml.Text(name, text);
+        }) yield return Yaml.TextSeed(name, text);
     }
 
     public override int Run(ReadOnlySpan<byte> input)
@@ -94,12 +94,12 @@ internal sealed class DurationTarget : Target
                 case 0:
                     if (!Durations.TryParse(text, out var duration)) return 1;
                     _ = Durations.Format(duration);
-                    return duration >= TimeSpan.Zero ? 0 : throw new BrokenPromiseException("a negative duration was accepted");
+                    return duration >= TimeSpan.Zero ? 0 : throw new PropertyViolationException("a negative duration was accepted");
                 case 1:
                     var size = OptionValues.ParseSize("--size", text, 0, 1 << 20);
-                    return size is >= 0 and <= 1 << 20 ? 2 : throw new BrokenPromiseException("a size outside its limits was accepted");
+                    return size is >= 0 and <= 1 << 20 ? 2 : throw new PropertyViolationException("a size outside its limits was accepted");
                 default:
-                    return ConfigInitCommand.Parse(text).Count > 0 ? 4 : throw new BrokenPromiseException("an empty node list was accepted");
+                    return ConfigInitCommand.Parse(text).Count > 0 ? 4 : throw new PropertyViolationException("an empty node list was accepted");
             }
         }
         catch (CliException)
@@ -114,7 +114,7 @@ internal sealed class DaemonArgumentsTarget : Target
 {
     public override string Name => "daemon/arguments";
 
-    public override IReadOnlyList<string> Reasons { get; } = ["taken", "usage"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["taken", "usage"];
 
     public override bool IsText => true;
 
@@ -127,7 +127,7 @@ internal sealed class DaemonArgumentsTarget : Target
 
     public override int Weight => 4;
 
-    public override IReadOnlyList<byte[]> Words { get; } = [.. new[]
+    public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[]
     {
         "--config", "--node", "--state-dir", "--socket", "--page", "--log-format", "--log-level", "--accept-new-identity", "--allow-fault-injection", "--witness", "--check-config", "--effective", "--json", "--version", "--help",
         "=", "\n", "text", "json", "systemd", "debug", "127.0.0.1:7800", "--",
@@ -135,12 +135,12 @@ internal sealed class DaemonArgumentsTarget : Target
 
     public override IEnumerable<Seed> Seeds()
     {
-        yield return Yaml.Text("usual", "--config\n/etc/m.yaml\n--node\nn1");
-        yield return Yaml.Text("attached", "--config=/etc/m.yaml\n--log-format=json\n--page=127.0.0.1:7800");
-        yield return Yaml.Text("check", "--check-config\nfile\n--effective\n--json");
-        yield return Yaml.Text("witness", "--witness\n--config\nw.yaml");
-        yield return Yaml.Text("twice", "--node\na\n--node\nb");
-        yield return Yaml.Text("unknown", "--nodes\na");
+        yield return Yaml.TextSeed("usual", "--config\n/etc/m.yaml\n--node\nn1");
+        yield return Yaml.TextSeed("attached", "--config=/etc/m.yaml\n--log-format=json\n--page=127.0.0.1:7800");
+        yield return Yaml.TextSeed("check", "--check-config\nfile\n--effective\n--json");
+        yield return Yaml.TextSeed("witness", "--witness\n--config\nw.yaml");
+        yield return Yaml.TextSeed("twice", "--node\na\n--node\nb");
+        yield return Yaml.TextSeed("unknown", "--nodes\na");
     }
 
     public override int Run(ReadOnlySpan<byte> input)
@@ -152,7 +152,7 @@ internal sealed class DaemonArgumentsTarget : Target
         }
         catch (StartException usage)
         {
-            return usage.ExitCode == Daemon.Infrastructure.ExitCode.Usage ? 1 : throw new BrokenPromiseException($"exit code {usage.ExitCode}");
+            return usage.ExitCode == Daemon.Infrastructure.ExitCode.Usage ? 1 : throw new PropertyViolationException($"exit code {usage.ExitCode}");
         }
     }
 }
@@ -162,11 +162,11 @@ internal sealed class CliArgumentsTarget : Target
 {
     private static readonly ParserConfiguration Parser = new() { ResponseFileTokenReplacer = null };
 
-    private readonly RootCommand _root = Mbr.Build(new CliHost(Stream.Null, Stream.Null, Stream.Null) { Connector = new NoConnector() });
+    private readonly RootCommand _root = Mbr.Build(new CliHost(Stream.Null, Stream.Null, Stream.Null) { Connector = new ThrowingConnector() });
 
     public override string Name => "cli/arguments";
 
-    public override IReadOnlyList<string> Reasons { get; } = ["a command", "refused"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["a command", "refused"];
 
     public override bool IsText => true;
 
@@ -179,18 +179,18 @@ internal sealed class CliArgumentsTarget : Target
 
     public override int Weight => 2;
 
-    public override IReadOnlyList<byte[]> Words { get; } = [.. new[]
+    public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[]
     {
         "status", "node", "list", "stop", "link", "matrix", "quorum", "set-votes", "group", "send", "ring", "tail", "bench", "key", "generate", "config", "init", "import", "--json", "--socket", "--timeout", "--size", "--nodes", "=", "\n", "--", "[", "@file",
     }.Select(Encoding.ASCII.GetBytes)];
 
     public override IEnumerable<Seed> Seeds()
     {
-        yield return Yaml.Text("status", "status\n--json");
-        yield return Yaml.Text("send", "ring\nsend\n--size\n16KiB");
-        yield return Yaml.Text("init", "config\ninit\n--nodes\nn1=10.0.0.1:5405\n--cluster\nweb");
-        yield return Yaml.Text("unknown", "frobnicate");
-        yield return Yaml.Text("bench", "bench\nring\n--size=1KiB");
+        yield return Yaml.TextSeed("status", "status\n--json");
+        yield return Yaml.TextSeed("send", "ring\nsend\n--size\n16KiB");
+        yield return Yaml.TextSeed("init", "config\ninit\n--nodes\nn1=10.0.0.1:5405\n--cluster\nweb");
+        yield return Yaml.TextSeed("unknown", "frobnicate");
+        yield return Yaml.TextSeed("bench", "bench\nring\n--size=1KiB");
     }
 
     public override int Run(ReadOnlySpan<byte> input)
@@ -199,11 +199,11 @@ internal sealed class CliArgumentsTarget : Target
         return parse.Errors.Count == 0 ? 0 : 1;
     }
 
-    private sealed class NoConnector : IDaemonConnector
+    private sealed class ThrowingConnector : IDaemonConnector
     {
-        public Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) => throw new BrokenPromiseException("parsing the command line must not connect to a daemon");
+        public Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) => throw new PropertyViolationException("parsing the command line must not connect to a daemon");
 
-        public int? GetListenerProcessId(string socket) => throw new BrokenPromiseException("parsing the command line must not connect to a daemon");
+        public int? GetListenerProcessId(string socket) => throw new PropertyViolationException("parsing the command line must not connect to a daemon");
     }
 }
 
@@ -212,7 +212,7 @@ internal sealed class EndpointTarget : Target
 {
     public override string Name => "client/endpoint";
 
-    public override IReadOnlyList<string> Reasons { get; } = ["socket", "with TLS", "without TLS", "refused"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["socket", "with TLS", "without TLS", "refused"];
 
     public override bool IsText => true;
 
@@ -225,20 +225,20 @@ internal sealed class EndpointTarget : Target
 
     public override int Weight => 3;
 
-    public override IReadOnlyList<byte[]> Words { get; } = [.. new[] { "unix://", "/run/", "https://", "http://", ":", "[::1]", "//", "?", "#", "@", "%2f", "\\" }.Select(Encoding.ASCII.GetBytes)];
+    public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[] { "unix://", "/run/", "https://", "http://", ":", "[::1]", "//", "?", "#", "@", "%2f", "\\" }.Select(Encoding.ASCII.GetBytes)];
 
     public override IEnumerable<Seed> Seeds()
     {
-        yield return Yaml.Text("path", "/run/membership/api.sock");
-        yield return Yaml.Text("unix", "unix:///run/membership/api.sock");
-        yield return Yaml.Text("tls", "https://10.0.0.1:7801");
-        yield return Yaml.Text("plain", "http://[::1]:7801");
-        yield return Yaml.Text("wrong", "tcp:10.0.0.1");
+        yield return Yaml.TextSeed("path", "/run/membership/api.sock");
+        yield return Yaml.TextSeed("unix", "unix:///run/membership/api.sock");
+        yield return Yaml.TextSeed("tls", "https://10.0.0.1:7801");
+        yield return Yaml.TextSeed("plain", "http://[::1]:7801");
+        yield return Yaml.TextSeed("wrong", "tcp:10.0.0.1");
     }
 
     public override int Run(ReadOnlySpan<byte> input)
     {
-        if (!Endpoint.TryParse(Encoding.UTF8.GetString(input), out var endpoint, out var mistake)) return mistake.Length > 0 ? 3 : throw new BrokenPromiseException("an endpoint was rejected without an error message");
+        if (!Endpoint.TryParse(Encoding.UTF8.GetString(input), out var endpoint, out var error)) return error.Length > 0 ? 3 : throw new PropertyViolationException("an endpoint was rejected without an error message");
         return endpoint switch { Endpoint.UnixSocket => 0, Endpoint.Tls => 1, _ => 2 };
     }
 }

@@ -10,12 +10,12 @@ namespace Membership.Fuzz.Targets;
 /// <summary>Helpers shared by the fuzz targets for YAML files.</summary>
 internal static class Yaml
 {
-    public static IReadOnlyList<string> Reasons { get; } =
+    public static IReadOnlyList<string> Outcomes { get; } =
     [
         "read", "mistakes in values", "not valid YAML", "not UTF-8", "a control character", "a tab", "empty", "a second document", "anchors, aliases, tags or too deep", "no map",
     ];
 
-    public static IReadOnlyList<byte[]> Words { get; } = [.. new[]
+    public static IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[]
     {
         "cluster", "key_file", "timing", "link_policy", "link_priorities", "datagram_max", "ring", "quorum", "nodes", "api", "telemetry", "resources", "name", "id", "links", "votes", "mode",
         "majority", "wait_for_all", "socket", "tcp", "tls", "roles", "page", "token", "consensus", "link_down", "listen", "ca", "certificate", "key", "clusters", "algorithm", "any", "true", "false",
@@ -24,37 +24,37 @@ internal static class Yaml
     }.Select(Encoding.UTF8.GetBytes)];
 
     /// <summary>Returns the index of the outcome that corresponds to the first configuration error, or 0 if there is no error.</summary>
-    public static int ReasonOf(IReadOnlyList<ConfigurationError> mistakes)
+    public static int ClassifyErrors(IReadOnlyList<ConfigurationError> errors)
     {
-        if (mistakes.Count == 0) return 0;
-        if (mistakes.Any(mistake => mistake.Text.Contains("is not allowed in a configuration", StringComparison.Ordinal) || mistake.Text.Contains("are nested more than", StringComparison.Ordinal))) return 8;
-        var text = mistakes[0].Text;
+        if (errors.Count == 0) return 0;
+        if (errors.Any(error => error.Text.Contains("is not allowed in a configuration", StringComparison.Ordinal) || error.Text.Contains("are nested more than", StringComparison.Ordinal))) return 8;
+        var text = errors[0].Text;
         if (text.StartsWith("invalid YAML", StringComparison.Ordinal)) return 2;
         if (text.Contains("is not valid UTF-8", StringComparison.Ordinal)) return 3;
         if (text.StartsWith("control character", StringComparison.Ordinal)) return 4;
         if (text.StartsWith("YAML does not allow tabs", StringComparison.Ordinal)) return 5;
         if (text.StartsWith("the file is empty", StringComparison.Ordinal)) return 6;
         if (text.StartsWith("a second YAML document", StringComparison.Ordinal)) return 7;
-        return text.Contains("but must be a map", StringComparison.Ordinal) && mistakes[0].Path.Length == 0 ? 9 : 1;
+        return text.Contains("but must be a map", StringComparison.Ordinal) && errors[0].Path.Length == 0 ? 9 : 1;
     }
 
     /// <summary>Checks that every error, with its source location and remedy, prints as one line without control characters.</summary>
-    public static void Check(IReadOnlyList<ConfigurationError> mistakes)
+    public static void CheckErrorsArePrintable(IReadOnlyList<ConfigurationError> errors)
     {
-        foreach (var mistake in mistakes)
+        foreach (var error in errors)
         {
-            var line = mistake.ToString();
-            if (line.AsSpan().ContainsAnyInRange('\0', '\u001f') && !line.Contains("\n  (umask", StringComparison.Ordinal)) throw new BrokenPromiseException("an error message contains a control character that could corrupt a terminal");
+            var line = error.ToString();
+            if (line.AsSpan().ContainsAnyInRange('\0', '\u001f') && !line.Contains("\n  (umask", StringComparison.Ordinal)) throw new PropertyViolationException("an error message contains a control character that could corrupt a terminal");
         }
     }
 
-    public static Seed Text(string name, string text) => new(name, Encoding.UTF8.GetBytes(text));
+    public static Seed TextSeed(string name, string text) => new(name, Encoding.UTF8.GetBytes(text));
 }
 
 /// <summary>Base class for fuzzing a YAML configuration file. The parser must return either a configuration or a list of errors.</summary>
 internal abstract class YamlTarget : Target
 {
-    public override IReadOnlyList<string> Reasons => Yaml.Reasons;
+    public override IReadOnlyList<string> Outcomes => Yaml.Outcomes;
 
     public override bool IsText => true;
 
@@ -63,18 +63,18 @@ internal abstract class YamlTarget : Target
 
     public override int RateMin => 0;
 
-    public override IReadOnlyList<byte[]> Words => Yaml.Words;
+    public override IReadOnlyList<byte[]> DictionaryTokens => Yaml.DictionaryTokens;
 
     public override int Run(ReadOnlySpan<byte> input)
     {
-        var isRead = Read(input, out var mistakes);
-        Yaml.Check(mistakes);
-        if (isRead != (mistakes.Count == 0)) throw new BrokenPromiseException(isRead ? "the parser returned both a configuration and errors" : "the parser returned neither a configuration nor an error");
-        return Yaml.ReasonOf(mistakes);
+        var isRead = Read(input, out var errors);
+        Yaml.CheckErrorsArePrintable(errors);
+        if (isRead != (errors.Count == 0)) throw new PropertyViolationException(isRead ? "the parser returned both a configuration and errors" : "the parser returned neither a configuration nor an error");
+        return Yaml.ClassifyErrors(errors);
     }
 
     /// <summary>Parses the input. Returns true if it yields a configuration.</summary>
-    protected abstract bool Read(ReadOnlySpan<byte> input, out IReadOnlyList<ConfigurationError> mistakes);
+    protected abstract bool Read(ReadOnlySpan<byte> input, out IReadOnlyList<ConfigurationError> errors);
 }
 
 /// <summary>Fuzzes the cluster configuration file.</summary>
@@ -97,35 +97,35 @@ internal sealed class ConfigurationTarget : YamlTarget
             api: { socket: /run/membership/api.sock, page: "127.0.0.1:7800" }
 
             """;
-        yield return Yaml.Text("example", Example);
-        yield return Yaml.Text("timing", Example.Replace("timing: lan", "timing: { token: 1s, consensus: 1200ms, link_down: 600ms }", StringComparison.Ordinal));
-        yield return Yaml.Text("ring", Example + "ring: { post_token: 64KiB, window: 1MiB }\nlink_priorities: [2, 1]\nlink_policy: active\n");
-        yield return Yaml.Text("roles", Example.Replace("page:", "roles: { read: [others], app: [\"user:1000\", \"group:ops\"] }, page:", StringComparison.Ordinal));
-        yield return Yaml.Text("resources", Example + """
+        yield return Yaml.TextSeed("example", Example);
+        yield return Yaml.TextSeed("timing", Example.Replace("timing: lan", "timing: { token: 1s, consensus: 1200ms, link_down: 600ms }", StringComparison.Ordinal));
+        yield return Yaml.TextSeed("ring", Example + "ring: { post_token: 64KiB, window: 1MiB }\nlink_priorities: [2, 1]\nlink_policy: active\n");
+        yield return Yaml.TextSeed("roles", Example.Replace("page:", "roles: { read: [others], app: [\"user:1000\", \"group:ops\"] }, page:", StringComparison.Ordinal));
+        yield return Yaml.TextSeed("resources", Example + """
             resources:
               - { name: web-ip, type: ip, address: 10.0.0.100/24, interface: eth0, prefer: [n1, 2], failback: after 10m }
               - { name: web, type: process, command: [/bin/web, -v], environment: { A: 1 }, check: 10s, check_command: [/bin/true], with: web-ip, only: n1 }
               - { name: db, type: process, command: [/bin/db], after: [web, web-ip], apart_from: web, restarts: 5, stop_timeout: 10s, exclusive: true }
 
             """);
-        yield return Yaml.Text("power", Example.Replace("votes: 1", "watchdog: { device: /dev/watchdog }, fence: [[{ agent: fence_apc, plug: 3 }, { agent: fence_apc, plug: 4 }], { agent: fence_ipmilan, ip: 10.0.9.1, secret_file: s, off_within: 5s, after: off }]", StringComparison.Ordinal) + "fencing: { delay: 1m, for_locks: true }\n");
-        yield return Yaml.Text("json", "{\"cluster\":\"web\",\"key_file\":\"k\",\"nodes\":[{\"name\":\"n1\",\"id\":1,\"links\":[\"[fd00::1]:5405\"]}]}");
-        yield return Yaml.Text("anchor", "cluster: &a web\nkey_file: *a\n");
-        yield return Yaml.Text("tag", "cluster: !!str web\n");
-        yield return Yaml.Text("two-documents", Example + "---\ncluster: other\n");
-        yield return Yaml.Text("unclosed", "cluster: [web\n");
-        yield return Yaml.Text("list", "- a\n- b\n");
-        yield return Yaml.Text("deep", string.Concat(Enumerable.Repeat("[", 40)));
-        yield return Yaml.Text("tab", "cluster: web\n\tkey_file: k\n");
+        yield return Yaml.TextSeed("power", Example.Replace("votes: 1", "watchdog: { device: /dev/watchdog }, fence: [[{ agent: fence_apc, plug: 3 }, { agent: fence_apc, plug: 4 }], { agent: fence_ipmilan, ip: 10.0.9.1, secret_file: s, off_within: 5s, after: off }]", StringComparison.Ordinal) + "fencing: { delay: 1m, for_locks: true }\n");
+        yield return Yaml.TextSeed("json", "{\"cluster\":\"web\",\"key_file\":\"k\",\"nodes\":[{\"name\":\"n1\",\"id\":1,\"links\":[\"[fd00::1]:5405\"]}]}");
+        yield return Yaml.TextSeed("anchor", "cluster: &a web\nkey_file: *a\n");
+        yield return Yaml.TextSeed("tag", "cluster: !!str web\n");
+        yield return Yaml.TextSeed("two-documents", Example + "---\ncluster: other\n");
+        yield return Yaml.TextSeed("unclosed", "cluster: [web\n");
+        yield return Yaml.TextSeed("list", "- a\n- b\n");
+        yield return Yaml.TextSeed("deep", string.Concat(Enumerable.Repeat("[", 40)));
+        yield return Yaml.TextSeed("tab", "cluster: web\n\tkey_file: k\n");
         yield return new Seed("not-utf8", [.. "cluster: "u8, 0xff, 0xfe]);
         yield return new Seed("control", [.. "cluster: "u8, 7, (byte)'\n']);
-        yield return Yaml.Text("nothing", "# nothing\n");
+        yield return Yaml.TextSeed("nothing", "# nothing\n");
     }
 
-    protected override bool Read(ReadOnlySpan<byte> input, out IReadOnlyList<ConfigurationError> mistakes)
+    protected override bool Read(ReadOnlySpan<byte> input, out IReadOnlyList<ConfigurationError> errors)
     {
         var result = ConfigurationReader.Read("membership.yaml", input, null);
-        mistakes = result.Errors;
+        errors = result.Errors;
         return result.Configuration is not null;
     }
 }
@@ -141,23 +141,23 @@ internal sealed class WitnessConfigurationTarget : YamlTarget
 
     public override IEnumerable<Seed> Seeds()
     {
-        yield return Yaml.Text("any", "listen: \"0.0.0.0:7802\"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: any\n");
-        yield return Yaml.Text("list", "listen: \"[::]:7802\"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: [{ name: web, algorithm: ffsplit }, { name: db }]\n");
-        yield return Yaml.Text("anchor", "listen: &a \"0.0.0.0:7802\"\n");
-        yield return Yaml.Text("two-documents", "listen: \"0.0.0.0:7802\"\ntls: { ca: a, certificate: b, key: c }\nclusters: any\n---\nmore: 1\n");
-        yield return Yaml.Text("unclosed", "tls: { ca: a\n");
-        yield return Yaml.Text("scalar", "listen\n");
-        yield return Yaml.Text("tab", "listen: x\n\ttls: y\n");
+        yield return Yaml.TextSeed("any", "listen: \"0.0.0.0:7802\"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: any\n");
+        yield return Yaml.TextSeed("list", "listen: \"[::]:7802\"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: [{ name: web, algorithm: ffsplit }, { name: db }]\n");
+        yield return Yaml.TextSeed("anchor", "listen: &a \"0.0.0.0:7802\"\n");
+        yield return Yaml.TextSeed("two-documents", "listen: \"0.0.0.0:7802\"\ntls: { ca: a, certificate: b, key: c }\nclusters: any\n---\nmore: 1\n");
+        yield return Yaml.TextSeed("unclosed", "tls: { ca: a\n");
+        yield return Yaml.TextSeed("scalar", "listen\n");
+        yield return Yaml.TextSeed("tab", "listen: x\n\ttls: y\n");
         yield return new Seed("not-utf8", [.. "listen: "u8, 0xff]);
         yield return new Seed("control", [.. "listen: "u8, 7]);
-        yield return Yaml.Text("nothing", "#\n");
+        yield return Yaml.TextSeed("nothing", "#\n");
     }
 
-    protected override bool Read(ReadOnlySpan<byte> input, out IReadOnlyList<ConfigurationError> mistakes)
+    protected override bool Read(ReadOnlySpan<byte> input, out IReadOnlyList<ConfigurationError> errors)
     {
         var list = new ConfigurationErrorList("witness.yaml");
         var configuration = WitnessServerConfiguration.Read("witness.yaml", input, list);
-        mistakes = list.Errors;
+        errors = list.Errors;
         return configuration is not null;
     }
 }
@@ -165,11 +165,11 @@ internal sealed class WitnessConfigurationTarget : YamlTarget
 /// <summary>Fuzzes the import of corosync.conf. A successful import must produce a valid configuration.</summary>
 internal sealed class CorosyncTarget : Target
 {
-    private static readonly ImportOptions Choices = new(null, [], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>());
+    private static readonly ImportOptions DefaultOptions = new(null, [], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>());
 
     public override string Name => "import/corosync";
 
-    public override IReadOnlyList<string> Reasons { get; } = ["imported", "no corosync.conf", "a corosync.conf that makes no configuration"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["imported", "no corosync.conf", "a corosync.conf that makes no configuration"];
 
     public override bool IsText => true;
 
@@ -180,7 +180,7 @@ internal sealed class CorosyncTarget : Target
 
     public override int Weight => 3;
 
-    public override IReadOnlyList<byte[]> Words { get; } = [.. new[]
+    public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[]
     {
         "totem {\n", "nodelist {\n", "node {\n", "quorum {\n", "device {\n", "interface {\n", "net {\n", "}\n", "\n", ": ", "version: 2\n", "cluster_name: ", "token: ", "consensus: ", "token_coefficient: ", "link_mode: ", "passive", "rr",
         "ring0_addr: ", "ring1_addr: ", "nodeid: ", "name: ", "quorum_votes: ", "provider: corosync_votequorum\n", "two_node: 1\n", "wait_for_all: 1\n", "expected_votes: ", "last_man_standing: 1\n", "auto_tie_breaker: 1\n",
@@ -213,14 +213,14 @@ internal sealed class CorosyncTarget : Target
             }
 
             """;
-        yield return Yaml.Text("example", Example);
-        yield return Yaml.Text("two-node", Example.Replace("corosync_votequorum", "corosync_votequorum\n    two_node: 1", StringComparison.Ordinal));
-        yield return Yaml.Text("device", Example.Replace("corosync_votequorum\n", "corosync_votequorum\n    device {\n        model: net\n        net {\n            host: 10.0.0.9\n            algorithm: ffsplit\n        }\n    }\n", StringComparison.Ordinal));
-        yield return Yaml.Text("interfaces", Example.Replace("    token: 3000\n", "    interface {\n        linknumber: 0\n        knet_link_priority: 2\n        mcastport: 5500\n    }\n    link_mode: rr\n", StringComparison.Ordinal));
-        yield return Yaml.Text("unclosed", "totem {\n  version: 2\n");
-        yield return Yaml.Text("text", "this is no configuration\n");
-        yield return Yaml.Text("no-nodes", "totem {\n  version: 2\n}\n");
-        yield return Yaml.Text("twice", Example.Replace("nodeid: 2", "nodeid: 1", StringComparison.Ordinal));
+        yield return Yaml.TextSeed("example", Example);
+        yield return Yaml.TextSeed("two-node", Example.Replace("corosync_votequorum", "corosync_votequorum\n    two_node: 1", StringComparison.Ordinal));
+        yield return Yaml.TextSeed("device", Example.Replace("corosync_votequorum\n", "corosync_votequorum\n    device {\n        model: net\n        net {\n            host: 10.0.0.9\n            algorithm: ffsplit\n        }\n    }\n", StringComparison.Ordinal));
+        yield return Yaml.TextSeed("interfaces", Example.Replace("    token: 3000\n", "    interface {\n        linknumber: 0\n        knet_link_priority: 2\n        mcastport: 5500\n    }\n    link_mode: rr\n", StringComparison.Ordinal));
+        yield return Yaml.TextSeed("unclosed", "totem {\n  version: 2\n");
+        yield return Yaml.TextSeed("text", "this is no configuration\n");
+        yield return Yaml.TextSeed("no-nodes", "totem {\n  version: 2\n}\n");
+        yield return Yaml.TextSeed("twice", Example.Replace("nodeid: 2", "nodeid: 1", StringComparison.Ordinal));
     }
 
     public override int Run(ReadOnlySpan<byte> input)
@@ -229,9 +229,9 @@ internal sealed class CorosyncTarget : Target
         var root = CorosyncFile.Read(input.ToArray(), notes);
         if (notes.Exists(note => note.IsError)) return 1;
         _ = CorosyncImport.FindHostNames(root);
-        if (CorosyncImport.Run(root, Choices, notes) is not { } imported) return notes.Exists(note => note.IsError) ? 2 : throw new BrokenPromiseException("the import returned neither a configuration nor an error");
+        if (CorosyncImport.Run(root, DefaultOptions, notes) is not { } imported) return notes.Exists(note => note.IsError) ? 2 : throw new PropertyViolationException("the import returned neither a configuration nor an error");
         var text = imported.Render(notes);
         var read = ConfigurationReader.Read("membership.yaml", Encoding.UTF8.GetBytes(text), null);
-        return read.Errors.Count == 0 ? 0 : throw new BrokenPromiseException($"the imported configuration is invalid: {read.Errors[0].Path} {read.Errors[0].Text}");
+        return read.Errors.Count == 0 ? 0 : throw new PropertyViolationException($"the imported configuration is invalid: {read.Errors[0].Path} {read.Errors[0].Text}");
     }
 }

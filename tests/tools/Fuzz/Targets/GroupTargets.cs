@@ -6,7 +6,7 @@ using Membership.Totem;
 namespace Membership.Fuzz.Targets;
 
 /// <summary>Discards all effects of the process group core.</summary>
-internal sealed class NoGroups : ICpgEffects
+internal sealed class NullCpgEffects : ICpgEffects
 {
     public SubmitResult Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level) => new(SubmitStatus.Accepted, 1);
 
@@ -34,17 +34,17 @@ internal sealed class GroupMessageTarget : Target
 
     private static readonly ViewMember One = new(new NodeId(1), 11), Two = new(new NodeId(2), 22), Three = new(new NodeId(3), 33);
 
-    private readonly NoGroups _effects = new();
-    private readonly long[] _before = new long[Errors.Length];
+    private readonly NullCpgEffects _effects = new();
+    private readonly long[] _droppedBefore = new long[Errors.Length];
     private CpgNode _node = null!; // set by ResetState
-    private ulong _ring;
+    private ulong _ringSequence;
 
-    public GroupMessageTarget() => Begin();
+    public GroupMessageTarget() => ResetState();
 
     public override string Name => "cpg/message";
 
     /// <summary>The expected outcomes. TooMany is omitted because it needs 262,144 group memberships on one node; Cpg.Tests covers it.</summary>
-    public override IReadOnlyList<string> Reasons { get; } = ["taken", .. Errors.Select(error => error.ToString())];
+    public override IReadOnlyList<string> Outcomes { get; } = ["taken", .. Errors.Select(error => error.ToString())];
 
     public override int LengthMax => 512;
 
@@ -57,65 +57,65 @@ internal sealed class GroupMessageTarget : Target
 
     public override IEnumerable<Seed> Seeds()
     {
-        yield return Of("join", 1, [2, 9, 40, 100, .. "alpha"u8]);
-        yield return Of("join-again", 1, [2, 10, 40, 100, .. "alpha"u8]);
-        yield return Of("join-slot-taken", 1, [2, 1, 40, 100, .. "beta"u8]);
-        yield return Of("join-bad-name", 2, [2, 11, 41, 100, 0x07]);
-        yield return Of("message", 1, [1, 1, .. "hello"u8]);
-        yield return Of("message-of-nobody", 2, [1, 99, .. "hello"u8]);
-        yield return Of("leave", 1, [3, 1, 1]);
-        yield return Of("leave-two", 2, [3, 2, 1, 2]);
-        yield return Of("leave-of-nobody", 2, [3, 1, 77]);
-        yield return Of("list", 2, List());
-        yield return Of("unknown-kind", 2, [9, 1]);
-        yield return Of("stranger", 3, [1, 1, 2]);
-        yield return Of("long-number", 1, [1, 0x80, 0x80, 0x80, 0x80, 0x0f, 1]);
-        yield return Of("overlong-number", 1, [1, 0x81, 0x00, 1]);
+        yield return CreateSeed("join", 1, [2, 9, 40, 100, .. "alpha"u8]);
+        yield return CreateSeed("join-again", 1, [2, 10, 40, 100, .. "alpha"u8]);
+        yield return CreateSeed("join-slot-taken", 1, [2, 1, 40, 100, .. "beta"u8]);
+        yield return CreateSeed("join-bad-name", 2, [2, 11, 41, 100, 0x07]);
+        yield return CreateSeed("message", 1, [1, 1, .. "hello"u8]);
+        yield return CreateSeed("message-of-nobody", 2, [1, 99, .. "hello"u8]);
+        yield return CreateSeed("leave", 1, [3, 1, 1]);
+        yield return CreateSeed("leave-two", 2, [3, 2, 1, 2]);
+        yield return CreateSeed("leave-of-nobody", 2, [3, 1, 77]);
+        yield return CreateSeed("list", 2, EncodeJoinList());
+        yield return CreateSeed("unknown-kind", 2, [9, 1]);
+        yield return CreateSeed("stranger", 3, [1, 1, 2]);
+        yield return CreateSeed("long-number", 1, [1, 0x80, 0x80, 0x80, 0x80, 0x0f, 1]);
+        yield return CreateSeed("overlong-number", 1, [1, 0x81, 0x00, 1]);
     }
 
-    public override void Reset() => Begin();
+    public override void Reset() => ResetState();
 
     public override int Run(ReadOnlySpan<byte> input)
     {
         if (input.IsEmpty) return 1;
-        for (var i = 0; i < Errors.Length; i++) _before[i] = _node.Counters.Dropped(Errors[i]);
+        for (var i = 0; i < Errors.Length; i++) _droppedBefore[i] = _node.Counters.Dropped(Errors[i]);
         var sender = input[0] == 3 ? Three : input[0] % 2 == 0 ? Two : One;
-        if (input[0] == 3) Join();
-        var ring = new RingId(new NodeId(1), _ring, 11);
+        if (input[0] == 3) AddThirdNode();
+        var ring = new RingId(new NodeId(1), _ringSequence, 11);
         _node.OnMessage(new Delivery(ring, new Seq(5), 0, sender.Node, sender.Incarnation, 1, DeliveryLevel.Agreed, 2), input[1..], _effects);
-        if (input[0] == 3) End();
+        if (input[0] == 3) RemoveThirdNode();
         for (var i = 0; i < Errors.Length; i++)
         {
-            if (_node.Counters.Dropped(Errors[i]) != _before[i]) return 1 + i;
+            if (_node.Counters.Dropped(Errors[i]) != _droppedBefore[i]) return 1 + i;
         }
 
         return 0;
     }
 
     // Installs a view with a new member. That member's messages wait for its join list, and the view ends before the list arrives.
-    private void Join()
+    private void AddThirdNode()
     {
-        var old = ViewId.Regular(new RingId(new NodeId(1), _ring, 11));
-        var next = new RingId(new NodeId(1), ++_ring, 11);
+        var old = ViewId.Regular(new RingId(new NodeId(1), _ringSequence, 11));
+        var next = new RingId(new NodeId(1), ++_ringSequence, 11);
         _node.OnView(new View(new ViewId(next, old.Ring), [One, Two], old, [], []), _effects);
         _node.OnView(new View(ViewId.Regular(next), [One, Two, Three], null, [Three], []), _effects);
     }
 
-    private void End()
+    private void RemoveThirdNode()
     {
-        var old = ViewId.Regular(new RingId(new NodeId(1), _ring, 11));
-        var next = new RingId(new NodeId(1), ++_ring, 11);
+        var old = ViewId.Regular(new RingId(new NodeId(1), _ringSequence, 11));
+        var next = new RingId(new NodeId(1), ++_ringSequence, 11);
         _node.OnView(new View(new ViewId(next, old.Ring), [One, Two], old, [], [Three]), _effects);
         _node.OnView(new View(ViewId.Regular(next), [One, Two], null, [], []), _effects);
     }
 
-    private void Begin()
+    private void ResetState()
     {
         _node = new CpgNode(new CpgOptions { Self = new NodeId(1) });
-        _ring = 4;
-        var ring = new RingId(new NodeId(1), _ring, 11);
+        _ringSequence = 4;
+        var ring = new RingId(new NodeId(1), _ringSequence, 11);
         _node.OnView(new View(ViewId.Regular(ring), [One, Two], null, [One, Two], []), _effects);
-        var list = List();
+        var list = EncodeJoinList();
         foreach (var member in new[] { One, Two }) _node.OnMessage(new Delivery(ring, new Seq(1), 0, member.Node, member.Incarnation, 1, DeliveryLevel.Agreed, 2), list, _effects);
         foreach (var member in new[] { One, Two })
         {
@@ -124,7 +124,7 @@ internal sealed class GroupMessageTarget : Target
         }
     }
 
-    private static byte[] List()
+    private static byte[] EncodeJoinList()
     {
         var message = new byte[64];
         var length = GroupWire.WriteJoinListHeader(message, 0, new RingId(new NodeId(1), 4, 11));
@@ -132,7 +132,7 @@ internal sealed class GroupMessageTarget : Target
         return message[..length];
     }
 
-    private static Seed Of(string name, byte sender, byte[] message) => new(name, [sender, .. message]);
+    private static Seed CreateSeed(string name, byte sender, byte[] message) => new(name, [sender, .. message]);
 }
 
 /// <summary>Fuzzes one part of a join list, with fresh state for each execution.</summary>
@@ -144,17 +144,17 @@ internal sealed class JoinListTarget : Target
 
     public override string Name => "cpg/join-list";
 
-    public override IReadOnlyList<string> Reasons { get; } = ["taken", "Malformed", "StaleJoinList"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["taken", "Malformed", "StaleJoinList"];
 
     public override IEnumerable<Seed> Seeds()
     {
-        yield return new Seed("empty", List(0, GroupWire.LastPart, []));
-        yield return new Seed("one", List(0, GroupWire.LastPart, [5, .. "alpha"u8, 1, 1, 7, 100]));
-        yield return new Seed("two-groups", List(0, 0, [1, .. "a"u8, 2, 1, 7, 100, 2, 8, 100, 1, .. "b"u8, 1, 3, 7, 100]));
-        yield return new Seed("long-numbers", List(0, GroupWire.LastPart, [1, .. "a"u8, 1, 0xff, 0xff, 0xff, 0xff, 0x0f, 7, 100]));
-        yield return new Seed("other-ring", With(List(0, GroupWire.LastPart, []), 3, 9));
-        yield return new Seed("second-part-first", List(1, 0, [1, .. "a"u8, 1, 1, 7, 100]));
-        yield return new Seed("name-not-utf8", List(0, GroupWire.LastPart, [2, 0xc3, 0x28, 1, 1, 7, 100]));
+        yield return new Seed("empty", EncodeJoinList(0, GroupWire.LastPart, []));
+        yield return new Seed("one", EncodeJoinList(0, GroupWire.LastPart, [5, .. "alpha"u8, 1, 1, 7, 100]));
+        yield return new Seed("two-groups", EncodeJoinList(0, 0, [1, .. "a"u8, 2, 1, 7, 100, 2, 8, 100, 1, .. "b"u8, 1, 3, 7, 100]));
+        yield return new Seed("long-numbers", EncodeJoinList(0, GroupWire.LastPart, [1, .. "a"u8, 1, 0xff, 0xff, 0xff, 0xff, 0x0f, 7, 100]));
+        yield return new Seed("other-ring", WithByte(EncodeJoinList(0, GroupWire.LastPart, []), 3, 9));
+        yield return new Seed("second-part-first", EncodeJoinList(1, 0, [1, .. "a"u8, 1, 1, 7, 100]));
+        yield return new Seed("name-not-utf8", EncodeJoinList(0, GroupWire.LastPart, [2, 0xc3, 0x28, 1, 1, 7, 100]));
     }
 
     public override int Run(ReadOnlySpan<byte> input)
@@ -167,11 +167,11 @@ internal sealed class JoinListTarget : Target
             null => 0,
             GroupError.Malformed => 1,
             GroupError.StaleJoinList => 2,
-            var other => throw new BrokenPromiseException($"a join list part was rejected with the unexpected error {other}"),
+            var other => throw new PropertyViolationException($"a join list part was rejected with the unexpected error {other}"),
         };
     }
 
-    private static byte[] List(uint part, byte flags, byte[] body)
+    private static byte[] EncodeJoinList(uint part, byte flags, byte[] body)
     {
         var message = new byte[64];
         var length = GroupWire.WriteJoinListHeader(message, part, Ring);
@@ -179,7 +179,7 @@ internal sealed class JoinListTarget : Target
         return [.. message[..length], .. body];
     }
 
-    private static byte[] With(byte[] bytes, int at, byte value)
+    private static byte[] WithByte(byte[] bytes, int at, byte value)
     {
         bytes[at] = value;
         return bytes;

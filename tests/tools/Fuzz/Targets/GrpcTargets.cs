@@ -36,9 +36,9 @@ internal sealed class RequestTarget : Target
 
     public override string Name => "grpc/messages";
 
-    public override bool KeepsSeeds => false;
+    public override bool StoresSeedsInCorpus => false;
 
-    public override IReadOnlyList<string> Reasons { get; } = ["read", "refused"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["read", "refused"];
 
     // Google.Protobuf's generated readers allocate an object per nested message, and a list that doubles in size per repeated field.
     public override long AllocationMax(int length) => (200L * length) + (16 * 1024);
@@ -47,7 +47,7 @@ internal sealed class RequestTarget : Target
 
     public override IEnumerable<Seed> Seeds()
     {
-        for (var i = 0; i < Messages.Length; i++) yield return new Seed(Messages[i].Name, [(byte)i, .. Example(Messages[i], 0).ToByteArray()]);
+        for (var i = 0; i < Messages.Length; i++) yield return new Seed(Messages[i].Name, [(byte)i, .. CreateExample(Messages[i], 0).ToByteArray()]);
         yield return new Seed("text-of-2-gib", [(byte)Array.IndexOf(Messages, SessionOpened.Descriptor), 0x0a, 0x18, 8, 7, 0x1a, 0xff, 0xff, 0xff, 0xff, 7]);
     }
 
@@ -57,18 +57,18 @@ internal sealed class RequestTarget : Target
         var descriptor = Messages[input[0] % Messages.Length];
         if (Protobuf.Read(KnownFields.ParserOf(descriptor.Parser.ParseFrom([])), input[1..].ToArray()) is not { } message) return 1;
         var size = message.CalculateSize();
-        return message.ToByteArray().Length == size ? 0 : throw new BrokenPromiseException("a message's serialized length differs from its calculated size");
+        return message.ToByteArray().Length == size ? 0 : throw new PropertyViolationException("a message's serialized length differs from its calculated size");
     }
 
     /// <summary>Creates a message with a value in every field.</summary>
-    internal static IMessage Example(MessageDescriptor descriptor, int depth)
+    internal static IMessage CreateExample(MessageDescriptor descriptor, int depth)
     {
         var message = descriptor.Parser.ParseFrom(Array.Empty<byte>());
         foreach (var field in descriptor.Fields.InFieldNumberOrder())
         {
             if (field.IsMap || (field.ContainingOneof is { IsSynthetic: false } one && one.Accessor.GetCaseFieldDescriptor(message) is not null)) continue;
             if (field.FieldType == FieldType.Message && depth > 2) continue;
-            var value = ValueOf(field, depth);
+            var value = CreateExampleValue(field, depth);
             if (!field.IsRepeated) field.Accessor.SetValue(message, value);
             else ((System.Collections.IList)field.Accessor.GetValue(message)).Add(value);
         }
@@ -76,7 +76,7 @@ internal sealed class RequestTarget : Target
         return message;
     }
 
-    private static object ValueOf(FieldDescriptor field, int depth) => field.FieldType switch
+    private static object CreateExampleValue(FieldDescriptor field, int depth) => field.FieldType switch
     {
         FieldType.Bool => true,
         FieldType.Bytes => ByteString.CopyFrom(1, 2, 3),
@@ -88,7 +88,7 @@ internal sealed class RequestTarget : Target
         FieldType.UInt32 or FieldType.Fixed32 => 7u,
         FieldType.UInt64 or FieldType.Fixed64 => 7UL,
         FieldType.Enum => 1,
-        _ => Example(field.MessageType, depth + 1),
+        _ => CreateExample(field.MessageType, depth + 1),
     };
 }
 
@@ -97,16 +97,16 @@ internal sealed class WireReaderTarget : Target
 {
     public override string Name => "cli/wire-reader";
 
-    public override bool KeepsSeeds => false;
+    public override bool StoresSeedsInCorpus => false;
 
-    public override IReadOnlyList<string> Reasons { get; } = ["read", "refused"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["read", "refused"];
 
     public override IEnumerable<Seed> Seeds()
     {
         var response = new GroupResponse();
         response.Events.Add(new GroupEvent { Position = 9, Message = new GroupMessage { Handle = 1, Counter = 3, Payload = ByteString.CopyFrom(new byte[24]), Following = { ByteString.Empty, ByteString.CopyFrom(1, 2) }, Sender = new GroupMember { Node = 1, Pid = 2, Session = 3 } } });
         yield return new Seed("message", response.ToByteArray());
-        response.Events.Add((GroupEvent)RequestTarget.Example(GroupEvent.Descriptor, 0));
+        response.Events.Add((GroupEvent)RequestTarget.CreateExample(GroupEvent.Descriptor, 0));
         yield return new Seed("two", response.ToByteArray());
 
         // Uses four-byte lengths, because the daemon's ResponseEncoder reserves that much space for a length.
@@ -147,9 +147,9 @@ internal sealed class GroupResponseTarget : Target
 {
     public override string Name => "client/group-response";
 
-    public override bool KeepsSeeds => false;
+    public override bool StoresSeedsInCorpus => false;
 
-    public override IReadOnlyList<string> Reasons { get; } = ["read", "refused by both", "refused by one"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["read", "refused by both", "refused by one"];
 
     public override long AllocationMax(int length) => (200L * length) + (16 * 1024);
 
@@ -171,7 +171,7 @@ internal sealed class GroupResponseTarget : Target
             {
                 if (fields.Field != GroupResponse.EventsFieldNumber || fields.Bytes.IsEmpty) continue;
                 events++;
-                Take(new SessionEvent(fields.Bytes));
+                DecodeEvent(new SessionEvent(fields.Bytes));
             }
         }
         catch (InvalidDataException)
@@ -180,22 +180,22 @@ internal sealed class GroupResponseTarget : Target
         }
 
         if (response is null) return 2;
-        return response.Events.Count >= events ? 0 : throw new BrokenPromiseException("the generated and the hand-written reader found different events");
+        return response.Events.Count >= events ? 0 : throw new PropertyViolationException("the generated and the hand-written reader found different events");
     }
 
-    private static void Take(in SessionEvent happened)
+    private static void DecodeEvent(in SessionEvent sessionEvent)
     {
         var decoder = new SessionDecoder();
-        if (happened.Kind is GroupEvent.EventOneofCase.Receipts) _ = decoder.DecodeReceipt(happened.Body, out _);
-        if (happened.Kind is not GroupEvent.EventOneofCase.Message) return;
-        _ = decoder.DecodeMessages(happened).CopyRemaining(out var following);
+        if (sessionEvent.Kind is GroupEvent.EventOneofCase.Receipts) _ = decoder.DecodeReceipt(sessionEvent.Body, out _);
+        if (sessionEvent.Kind is not GroupEvent.EventOneofCase.Message) return;
+        _ = decoder.DecodeMessages(sessionEvent).CopyRemaining(out var following);
         try
         {
             while (following.Count > 0) _ = following.Next();
         }
-        catch (InvalidDataException late)
+        catch (InvalidDataException error)
         {
-            throw new BrokenPromiseException($"a message batch was accepted, but fails when the application reads it: {late.Message}");
+            throw new PropertyViolationException($"a message batch was accepted, but fails when the application reads it: {error.Message}");
         }
     }
 }
@@ -205,9 +205,9 @@ internal sealed class RingEventsTarget : Target
 {
     public override string Name => "client/ring-events";
 
-    public override bool KeepsSeeds => false;
+    public override bool StoresSeedsInCorpus => false;
 
-    public override IReadOnlyList<string> Reasons { get; } = ["events", "a gap or a cut, told", "no message"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["events", "a gap or a cut, told", "no message"];
 
     // These bytes come from the client's own authenticated daemon, so fields added by later versions are kept. With 100 levels of nested protobuf groups, that costs about 600 bytes per input byte.
     public override long AllocationMax(int length) => (800L * length) + (16 * 1024);
@@ -225,7 +225,7 @@ internal sealed class RingEventsTarget : Target
         response.Events.Add(new RingEvent { Position = 9, Message = new RingMessage { Seq = 3 } });
         yield return new Seed("gap", response.ToByteArray());
         yield return new Seed("cut", new SubscribeResponse { Events = { new RingEvent { Position = 1, Cut = new Cut { Reason = "slow" } } } }.ToByteArray());
-        yield return new Seed("everything", RequestTarget.Example(SubscribeResponse.Descriptor, 0).ToByteArray());
+        yield return new Seed("everything", RequestTarget.CreateExample(SubscribeResponse.Descriptor, 0).ToByteArray());
     }
 
     public override int Run(ReadOnlySpan<byte> input)
@@ -239,7 +239,7 @@ internal sealed class RingEventsTarget : Target
             cursor.ThrowIfDisconnected();
             for (var i = 1; i < events.Count; i++)
             {
-                if (events[i].Position <= events[i - 1].Position) throw new BrokenPromiseException("event positions are not in ascending order");
+                if (events[i].Position <= events[i - 1].Position) throw new PropertyViolationException("event positions are not in ascending order");
             }
 
             return 0;

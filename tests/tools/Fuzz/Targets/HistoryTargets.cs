@@ -20,13 +20,13 @@ internal abstract class DiskTarget : Target
         return folder.FullName;
     });
 
-    public override IReadOnlyList<string> Reasons { get; } = ["read", "refused"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["read", "refused"];
 
     public override bool IsText => true;
 
-    public override bool KeepsSeeds => false;
+    public override bool StoresSeedsInCorpus => false;
 
-    public override IReadOnlyList<byte[]> Words => JsonWords.All;
+    public override IReadOnlyList<byte[]> DictionaryTokens => JsonTokens.All;
 
     // A rejected line allocates an exception and its message.
     public override long AllocationMax(int length) => (10_000L * length) + (1024 * 1024);
@@ -63,15 +63,15 @@ internal sealed class HistoryFileTarget : DiskTarget
     {
         Write(HistoryFile.Name, input);
         Write(FencingHistory.Name, input);
-        var fencing = new FencingHistory(Folder, node => $"{node}", text => text, Unreadable, TimeProvider.System);
+        var fencing = new FencingHistory(Folder, node => $"{node}", text => text, FailOnDiskError, TimeProvider.System);
         fencing.Load();
 
-        var bytes = new HistoryFile(Folder, Unreadable).Read().Sum(happened => happened.ToProto().ToByteArray().Length + 1)
-            + fencing.Events.Sum(happened => happened.ToProto().ToByteArray().Length + 1);
+        var bytes = new HistoryFile(Folder, FailOnDiskError).Read().Sum(historyEvent => historyEvent.ToProto().ToByteArray().Length + 1)
+            + fencing.Events.Sum(historyEvent => historyEvent.ToProto().ToByteArray().Length + 1);
         return bytes > 0 ? 0 : 1;
     }
 
-    private static void Unreadable() => throw new BrokenPromiseException("invalid file content was reported as a disk error");
+    private static void FailOnDiskError() => throw new PropertyViolationException("invalid file content was reported as a disk error");
 }
 
 /// <summary>Fuzzes the file that <c>mbr record</c> writes. Replaying it must produce a result or an error with an exit code, and never a crash.</summary>
@@ -81,7 +81,7 @@ internal class ReplayFileTarget : DiskTarget
 
     public override int LengthMax => 8192;
 
-    public override IEnumerable<Seed> Seeds() => Recordings.Select((steps, index) => new Seed($"recording-{index}", FileOf(steps)));
+    public override IEnumerable<Seed> Seeds() => Recordings.Select((steps, index) => new Seed($"recording-{index}", EncodeReplayFile(steps)));
 
     public override int Run(ReadOnlySpan<byte> input)
     {
@@ -97,9 +97,9 @@ internal class ReplayFileTarget : DiskTarget
     }
 
     protected static IEnumerable<IReadOnlyList<DecisionStep>> Recordings =>
-        [ResourceBench.After(0, 1).Log.Steps, ResourceBench.After(ProtocolVersions.V3, 4).Log.Steps];
+        [ResourceTableHarness.CreateAfter(0, 1).Log.Steps, ResourceTableHarness.CreateAfter(ProtocolVersions.V3, 4).Log.Steps];
 
-    protected static byte[] FileOf(IReadOnlyList<DecisionStep> steps) =>
+    protected static byte[] EncodeReplayFile(IReadOnlyList<DecisionStep> steps) =>
         DecisionFile.Create(new NodeId(1), steps, isTruncated: false, default, DateTimeOffset.UnixEpoch).ToBytes();
 }
 
@@ -112,7 +112,7 @@ internal sealed class ReplayStepTarget : ReplayFileTarget
 
     public override bool IsText => false;
 
-    public override IReadOnlyList<byte[]> Words => [];
+    public override IReadOnlyList<byte[]> DictionaryTokens => [];
 
     public override IEnumerable<Seed> Seeds() => Recordings.Select((steps, index) =>
     {
@@ -132,6 +132,6 @@ internal sealed class ReplayStepTarget : ReplayFileTarget
         List<DecisionStep> steps = [];
         while (!reader.IsComplete && !reader.HasFailed)
             steps.Add(new DecisionStep(default, (DecisionInput)reader.Byte(), reader.Blob().ToArray(), []));
-        return base.Run(FileOf(steps));
+        return base.Run(EncodeReplayFile(steps));
     }
 }

@@ -14,13 +14,13 @@ namespace Membership.Fuzz.Targets;
 internal abstract class ImportTarget : Target
 {
     /// <summary>The import options, including the nodes, that all import targets use.</summary>
-    protected static readonly ImportOptions Choices = new(null, [new NodeEntry("n1", ["10.0.0.1:5405"]), new NodeEntry("n2", ["10.0.0.2:5405"])], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>());
+    protected static readonly ImportOptions DefaultOptions = new(null, [new NodeEntry("n1", ["10.0.0.1:5405"]), new NodeEntry("n2", ["10.0.0.2:5405"])], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>());
 
-    public override IReadOnlyList<string> Reasons { get; } = ["imported", "refused"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["imported", "refused"];
 
     public override bool IsText => true;
 
-    public override bool KeepsSeeds => false;
+    public override bool StoresSeedsInCorpus => false;
 
     // A one-letter word becomes a resource of eight lines, which are then parsed as a configuration. Two input characters can therefore cost 20 KB.
     public override long AllocationMax(int length) => (10_000L * length) + (1024 * 1024);
@@ -32,9 +32,9 @@ internal abstract class ImportTarget : Target
     public override int Run(ReadOnlySpan<byte> input)
     {
         var notes = new List<ImportNote>();
-        if (Translate(input.ToArray(), notes) is not { } imported) return notes.Exists(static note => note.IsError) ? 1 : throw new BrokenPromiseException("the import returned neither a configuration nor an error");
+        if (Translate(input.ToArray(), notes) is not { } imported) return notes.Exists(static note => note.IsError) ? 1 : throw new PropertyViolationException("the import returned neither a configuration nor an error");
         var read = ConfigurationReader.Read("membership.yaml", Encoding.UTF8.GetBytes(imported.Render(notes)), null);
-        return read.Errors.Count == 0 ? 0 : throw new BrokenPromiseException($"the imported configuration is invalid: {read.Errors[0].Path} {read.Errors[0].Text}");
+        return read.Errors.Count == 0 ? 0 : throw new PropertyViolationException($"the imported configuration is invalid: {read.Errors[0].Path} {read.Errors[0].Text}");
     }
 
     protected abstract ImportedConfiguration? Translate(byte[] input, List<ImportNote> notes);
@@ -43,38 +43,38 @@ internal abstract class ImportTarget : Target
 /// <summary>Fuzzes the heartbeat import. The input is ha.cf, a separator line, and haresources.</summary>
 internal sealed class HeartbeatTarget : ImportTarget
 {
-    private const string Border = "%%\n";
+    private const string FileSeparator = "%%\n";
 
     public override string Name => "import/heartbeat";
 
-    public override IReadOnlyList<byte[]> Words { get; } = [.. new[]
+    public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[]
     {
-        "node n1 n2\n", "bcast eth0\n", "ucast eth0 10.0.0.1\n", "keepalive ", "deadtime ", "initdead ", "auto_failback on\n", "ping ", "respawn hacluster /usr/lib/heartbeat/ipfail\n", "stonith_host * ", "crm yes\n", Border,
+        "node n1 n2\n", "bcast eth0\n", "ucast eth0 10.0.0.1\n", "keepalive ", "deadtime ", "initdead ", "auto_failback on\n", "ping ", "respawn hacluster /usr/lib/heartbeat/ipfail\n", "stonith_host * ", "crm yes\n", FileSeparator,
         "n1 ", "n2 ", "10.0.0.100", "/24", "/eth0", "/10.0.0.255", "IPaddr::", "IPaddr2::", "IPv6addr::", "fd00::1/64", "::", "Filesystem", "drbddisk::r0", "httpd", "\\\n", "500ms", "\"", "#",
     }.Select(Encoding.ASCII.GetBytes)];
 
     public override IEnumerable<Seed> Seeds()
     {
-        yield return Yaml.Text("pair", $"node n1 n2\nbcast eth0\ndeadtime 10\ninitdead 60\nauto_failback off\n{Border}n1 10.0.0.100 httpd\n");
-        yield return Yaml.Text("forms", $"node n1,n2\nucast eth0 10.0.0.1\nping 10.0.0.9\nrespawn root /x/ipfail\n{Border}n1 drbddisk::r0 Filesystem::/dev/drbd0::/data 10.0.0.100/24/eth0\nn2 IPv6addr::fd00::1/64/eth0 x::a::b\n");
-        yield return Yaml.Text("nobody", $"bcast eth0\n{Border}n1 x\n");
+        yield return Yaml.TextSeed("pair", $"node n1 n2\nbcast eth0\ndeadtime 10\ninitdead 60\nauto_failback off\n{FileSeparator}n1 10.0.0.100 httpd\n");
+        yield return Yaml.TextSeed("forms", $"node n1,n2\nucast eth0 10.0.0.1\nping 10.0.0.9\nrespawn root /x/ipfail\n{FileSeparator}n1 drbddisk::r0 Filesystem::/dev/drbd0::/data 10.0.0.100/24/eth0\nn2 IPv6addr::fd00::1/64/eth0 x::a::b\n");
+        yield return Yaml.TextSeed("nobody", $"bcast eth0\n{FileSeparator}n1 x\n");
     }
 
     protected override ImportedConfiguration? Translate(byte[] input, List<ImportNote> notes)
     {
-        var border = input.AsSpan().IndexOf(Encoding.ASCII.GetBytes(Border));
-        var (main, groups) = border < 0 ? (input, []) : (input[..border], input[(border + Border.Length)..]);
+        var separatorIndex = input.AsSpan().IndexOf(Encoding.ASCII.GetBytes(FileSeparator));
+        var (main, groups) = separatorIndex < 0 ? (input, []) : (input[..separatorIndex], input[(separatorIndex + FileSeparator.Length)..]);
         var host = new HeartbeatHost("ha.d", HeartbeatFile.ReadDirectives("ha.cf", main), HeartbeatFile.ReadGroups("haresources", groups), HeartbeatFile.ReadKeys("authkeys", "auth 1\n1 crc\n"u8.ToArray()), UnixFileMode.UserRead);
-        return HeartbeatImport.Run([host], Choices, notes);
+        return HeartbeatImport.Run([host], DefaultOptions, notes);
     }
 }
 
 /// <summary>Fuzzes the import of keepalived.conf and of any file that configures ucarp.</summary>
-internal sealed class RouterTarget : ImportTarget
+internal sealed class KeepalivedUcarpTarget : ImportTarget
 {
     public override string Name => "import/routers";
 
-    public override IReadOnlyList<byte[]> Words { get; } = [.. new[]
+    public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[]
     {
         "vrrp_instance ", "vrrp_sync_group ", "vrrp_script ", "virtual_ipaddress ", "track_script ", "group ", "{\n", "}\n", "script \"/bin/true\"\n", "state MASTER\n", "interface eth0\n", "priority 100\n", "advert_int 1\n", "preempt_delay 300\n",
         "notify_master \"/bin/x a\"\n", "notify /bin/y\n", "10.0.0.100", "/24", " dev ", " label ", "fd00::1", "ucarp ", "-i eth0 ", "-s 10.0.0.1 ", "-a 10.0.0.100 ", "--addr=", "--preempt ", "-k 100 ", "\\\n", "iface eth0 inet static\n",
@@ -83,19 +83,19 @@ internal sealed class RouterTarget : ImportTarget
 
     public override IEnumerable<Seed> Seeds()
     {
-        yield return Yaml.Text("keepalived", "vrrp_script s {\nscript \"killall -0 x\"\n}\nvrrp_sync_group G {\ngroup { A B }\n}\nvrrp_instance A {\nvirtual_ipaddress { 10.0.0.100/24 dev eth1 }\ntrack_script { s }\nnotify_master \"/bin/x a\"\n}\nvrrp_instance B {\nvirtual_ipaddress {\n10.0.0.101\n}\n}\n");
-        yield return Yaml.Text("command", "ucarp -i eth0 -s 10.0.0.1 -v 1 -p x -a 10.0.0.100 -u /up -d /down -zB\n");
-        yield return Yaml.Text("stanza", "iface eth0 inet static\naddress 10.0.0.1\nucarp-vid 1\nucarp-vip 10.0.0.100\n");
-        yield return Yaml.Text("settings", "VIP_ADDRESS=\"10.0.0.100\"\nOPTIONS=\"-P -k 3\"\n");
-        yield return Yaml.Text("nothing", "global_defs {\n}\n");
+        yield return Yaml.TextSeed("keepalived", "vrrp_script s {\nscript \"killall -0 x\"\n}\nvrrp_sync_group G {\ngroup { A B }\n}\nvrrp_instance A {\nvirtual_ipaddress { 10.0.0.100/24 dev eth1 }\ntrack_script { s }\nnotify_master \"/bin/x a\"\n}\nvrrp_instance B {\nvirtual_ipaddress {\n10.0.0.101\n}\n}\n");
+        yield return Yaml.TextSeed("command", "ucarp -i eth0 -s 10.0.0.1 -v 1 -p x -a 10.0.0.100 -u /up -d /down -zB\n");
+        yield return Yaml.TextSeed("stanza", "iface eth0 inet static\naddress 10.0.0.1\nucarp-vid 1\nucarp-vip 10.0.0.100\n");
+        yield return Yaml.TextSeed("settings", "VIP_ADDRESS=\"10.0.0.100\"\nOPTIONS=\"-P -k 3\"\n");
+        yield return Yaml.TextSeed("nothing", "global_defs {\n}\n");
     }
 
     protected override ImportedConfiguration? Translate(byte[] input, List<ImportNote> notes)
     {
         var text = TextFileDecoder.Decode(input);
-        IReadOnlyList<RouterHost> machines = KeepalivedFile.Recognizes(text)
+        IReadOnlyList<RouterHost> hosts = KeepalivedFile.Recognizes(text)
             ? [KeepalivedImport.Run("keepalived.conf", KeepalivedFile.Read(KeepalivedFile.ReadLines("keepalived.conf", input), notes), LocalHost.Unknown, notes)]
             : UcarpImport.Run("rc.local", UcarpFile.Read("rc.local", text), notes);
-        return new RouterConfiguration("files", "a password", machines).Translate(Choices, notes);
+        return new RouterConfiguration("files", "a password", hosts).Translate(DefaultOptions, notes);
     }
 }

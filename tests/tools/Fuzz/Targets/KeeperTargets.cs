@@ -10,14 +10,14 @@ namespace Membership.Fuzz.Targets;
 /// </summary>
 internal abstract class KeeperLineTarget : Target
 {
-    public override IReadOnlyList<string> Reasons { get; } = ["read", "refused"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["read", "refused"];
 
     public override bool IsText => true;
 
     // The seeds are not stored, because they change whenever a message gains an optional field.
-    public override bool KeepsSeeds => false;
+    public override bool StoresSeedsInCorpus => false;
 
-    public override IReadOnlyList<byte[]> Words => JsonWords.All;
+    public override IReadOnlyList<byte[]> DictionaryTokens => JsonTokens.All;
 
     // A rejected line allocates an exception and its message.
     public override long AllocationMax(int length) => (10_000L * length) + (128 * 1024);
@@ -39,7 +39,7 @@ internal abstract class KeeperLineTarget : Target
         {
             if (Reencode(line.Span) is not { } written) continue;
             if (written.AsSpan().Count((byte)'\n') != 1 || Reencode(written)?.SequenceEqual(written) != true)
-                throw new BrokenPromiseException("an accepted message does not round-trip");
+                throw new PropertyViolationException("an accepted message does not round-trip");
             isRead = true;
         }
 
@@ -50,18 +50,18 @@ internal abstract class KeeperLineTarget : Target
     protected abstract byte[]? Reencode(ReadOnlySpan<byte> line);
 
     /// <summary>Checks a parsed value recursively for nulls and undefined enum values, and returns it.</summary>
-    protected static T Checked<T>(T value)
+    protected static T Validate<T>(T value)
     {
         IEnumerable<object?> parts = value switch
         {
-            null => throw new BrokenPromiseException("an accepted message has a null item in a collection"),
-            Enum choice when !Enum.IsDefined(choice.GetType(), choice) => throw new BrokenPromiseException("an accepted message has an undefined enum value"),
+            null => throw new PropertyViolationException("an accepted message has a null item in a collection"),
+            Enum choice when !Enum.IsDefined(choice.GetType(), choice) => throw new PropertyViolationException("an accepted message has an undefined enum value"),
             string or ValueType => [],
             IDictionary map => map.Values.Cast<object?>(),
             IEnumerable list => list.Cast<object?>(),
             _ => value.GetType().GetProperties().Select(property => property.GetValue(value)).OfType<object>(),
         };
-        foreach (var part in parts) Checked(part);
+        foreach (var part in parts) Validate(part);
         return value;
     }
 }
@@ -82,7 +82,7 @@ internal sealed class KeeperCommandTarget : KeeperLineTarget
     }.Select(KeeperJson.SerializeLine);
 
     protected override byte[]? Reencode(ReadOnlySpan<byte> line) =>
-        KeeperJson.TryRead(line, out KeeperCommand? command, out _) ? KeeperJson.SerializeLine(Checked(command)) : null;
+        KeeperJson.TryRead(line, out KeeperCommand? command, out _) ? KeeperJson.SerializeLine(Validate(command)) : null;
 }
 
 /// <summary>Fuzzes the events that the daemon reads from the keeper.</summary>
@@ -101,11 +101,11 @@ internal sealed class KeeperEventTarget : KeeperLineTarget
     }.Select(KeeperJson.SerializeLine);
 
     protected override byte[]? Reencode(ReadOnlySpan<byte> line) =>
-        KeeperJson.TryRead(line, out KeeperEvent? reported, out _) ? KeeperJson.SerializeLine(Checked(reported)) : null;
+        KeeperJson.TryRead(line, out KeeperEvent? reported, out _) ? KeeperJson.SerializeLine(Validate(reported)) : null;
 }
 
 /// <summary>A fuzzing dictionary of JSON tokens, which helps mutated inputs get past the syntax check.</summary>
-internal static class JsonWords
+internal static class JsonTokens
 {
     public static IReadOnlyList<byte[]> All { get; } =
     [

@@ -7,26 +7,26 @@ namespace Membership.Fuzz.Targets;
 /// <summary>Fuzzes unauthenticated datagrams from the network: first the header, then decryption (AES-256-GCM). The first byte selects the node whose address is the source.</summary>
 internal sealed class DatagramTarget : Target, IDisposable
 {
-    private static readonly DropReason[] Drops =
+    private static readonly DropReason[] DropReasons =
     [
         DropReason.TooShort, DropReason.BadLength, DropReason.UnknownVersion, DropReason.UnknownSource, DropReason.UnknownSender, DropReason.UnknownKey,
         DropReason.StaleSession, DropReason.BadTag, DropReason.Replay, DropReason.WrongTarget,
     ];
 
     private readonly List<byte[]> _recorded = [];
-    private readonly long[] _before = new long[Drops.Length];
+    private readonly long[] _droppedBefore = new long[DropReasons.Length];
     private readonly Cluster _cluster;
 
     public DatagramTarget()
     {
-        _cluster = new Cluster(3, isSealedForReal: true) { Recording = _recorded };
+        _cluster = new Cluster(3, usesRealCipher: true) { RecordedDatagrams = _recorded };
         _cluster.Form();
-        _cluster.Recording = null;
+        _cluster.RecordedDatagrams = null;
     }
 
     public override string Name => "links/datagram";
 
-    public override IReadOnlyList<string> Reasons { get; } = [.. Drops.Select(drop => drop.ToString()), "opened, known from before"];
+    public override IReadOnlyList<string> Outcomes { get; } = [.. DropReasons.Select(drop => drop.ToString()), "opened, known from before"];
 
     public override int LengthMax => 2048;
 
@@ -36,11 +36,11 @@ internal sealed class DatagramTarget : Target, IDisposable
         foreach (var (bytes, index) in kinds.Select((bytes, index) => (bytes, index))) yield return new Seed($"recorded-{index}", [bytes[4], .. bytes]);
         var one = kinds[^1];
         yield return new Seed("foreign-address", [0, .. one]);
-        yield return new Seed("another-boot", [one[4], .. With(one, 16, 99)]);
-        yield return new Seed("another-link", [one[4], .. With(one, 3, 1)]);
-        yield return new Seed("unknown-key", [one[4], .. With(one, 2, 9)]);
-        yield return new Seed("unknown-sender", [one[4], .. With(one, 4, 77)]);
-        yield return new Seed("far-ahead", [one[4], .. With(one, 12, 1)]);
+        yield return new Seed("another-boot", [one[4], .. WithByte(one, 16, 99)]);
+        yield return new Seed("another-link", [one[4], .. WithByte(one, 3, 1)]);
+        yield return new Seed("unknown-key", [one[4], .. WithByte(one, 2, 9)]);
+        yield return new Seed("unknown-sender", [one[4], .. WithByte(one, 4, 77)]);
+        yield return new Seed("far-ahead", [one[4], .. WithByte(one, 12, 1)]);
         yield return new Seed("longest", [one[4], .. one, .. new byte[1900 - one.Length]]);
         yield return new Seed("nothing", [2]);
     }
@@ -55,20 +55,20 @@ internal sealed class DatagramTarget : Target, IDisposable
     {
         if (input.IsEmpty) return 0;
         var node = _cluster.Nodes[0];
-        for (var i = 0; i < Drops.Length; i++) _before[i] = node.Core.Links.Dropped(Drops[i]);
+        for (var i = 0; i < DropReasons.Length; i++) _droppedBefore[i] = node.Core.Links.Dropped(DropReasons[i]);
         NodeId? source = input[0] == 0 ? null : new NodeId(input[0]);
-        node.Core.OnDatagram(_cluster.Now, Cluster.A, source, input[1..], node);
-        for (var i = 0; i < Drops.Length; i++)
+        node.Core.OnDatagram(_cluster.Now, Cluster.FirstLink, source, input[1..], node);
+        for (var i = 0; i < DropReasons.Length; i++)
         {
-            if (node.Core.Links.Dropped(Drops[i]) != _before[i]) return i;
+            if (node.Core.Links.Dropped(DropReasons[i]) != _droppedBefore[i]) return i;
         }
 
-        return Drops.Length;
+        return DropReasons.Length;
     }
 
     public void Dispose() => _cluster.Dispose();
 
-    private static byte[] With(byte[] bytes, int at, byte value)
+    private static byte[] WithByte(byte[] bytes, int at, byte value)
     {
         var changed = (byte[])bytes.Clone();
         changed[at] = value;
@@ -79,18 +79,18 @@ internal sealed class DatagramTarget : Target, IDisposable
 /// <summary>Fuzzes the decrypted body of a handshake from a sender that has the cluster key.</summary>
 internal sealed class HandshakeTarget : Target, IDisposable
 {
-    private const int Answered = 0, Malformed = 1, WrongTarget = 2, Unexpected = 3, Configuration = 4, Version = 5;
+    private const int Accepted = 0, Malformed = 1, WrongTarget = 2, Unexpected = 3, Configuration = 4, Version = 5;
 
-    private readonly Cluster _cluster = Cluster.FormedPair();
-    private readonly Forger _forger;
-    private readonly NoLinks _sink = new();
+    private readonly Cluster _cluster = Cluster.CreateFormedPair();
+    private readonly DatagramForger _forger;
+    private readonly NullLinkEffects _sink = new();
     private Instant _now;
 
-    public HandshakeTarget() => (_forger, _now) = (new Forger(_cluster), _cluster.Now);
+    public HandshakeTarget() => (_forger, _now) = (new DatagramForger(_cluster), _cluster.Now);
 
     public override string Name => "links/handshake";
 
-    public override IReadOnlyList<string> Reasons { get; } = ["taken", "Malformed", "WrongTarget", "UnexpectedHandshake", "ConfigurationDiffers", "UnknownVersion"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["taken", "Malformed", "WrongTarget", "UnexpectedHandshake", "ConfigurationDiffers", "UnknownVersion"];
 
     public override int LengthMax => 256;
 
@@ -99,12 +99,12 @@ internal sealed class HandshakeTarget : Target, IDisposable
 
     public override IEnumerable<Seed> Seeds()
     {
-        yield return new Seed("hello", Body(HandshakeKind.Hello, 1, 42, 1));
-        yield return new Seed("challenge", Body(HandshakeKind.Challenge, 1, 42, 1));
-        yield return new Seed("response", Body(HandshakeKind.Response, 1, 42, 1));
-        yield return new Seed("another-configuration", Body(HandshakeKind.Challenge, 1, 43, 1));
-        yield return new Seed("another-version", Body(HandshakeKind.Challenge, 1, 42, 9));
-        yield return new Seed("for-another-node", Body(HandshakeKind.Hello, 3, 42, 1));
+        yield return new Seed("hello", EncodeHandshake(HandshakeKind.Hello, 1, 42, 1));
+        yield return new Seed("challenge", EncodeHandshake(HandshakeKind.Challenge, 1, 42, 1));
+        yield return new Seed("response", EncodeHandshake(HandshakeKind.Response, 1, 42, 1));
+        yield return new Seed("another-configuration", EncodeHandshake(HandshakeKind.Challenge, 1, 43, 1));
+        yield return new Seed("another-version", EncodeHandshake(HandshakeKind.Challenge, 1, 42, 9));
+        yield return new Seed("for-another-node", EncodeHandshake(HandshakeKind.Hello, 3, 42, 1));
     }
 
     public override int Run(ReadOnlySpan<byte> input)
@@ -116,12 +116,12 @@ internal sealed class HandshakeTarget : Target, IDisposable
 
         // A node answers only twenty hellos per second, so time must advance between messages.
         _now += TimeSpan.FromMilliseconds(5);
-        links.OnDatagram(_now, Cluster.A, new NodeId(2), _forger.Seal(input, isHandshake: true), _sink);
+        links.OnDatagram(_now, Cluster.FirstLink, new NodeId(2), _forger.Seal(input, isHandshake: true), _sink);
         if (links.Dropped(DropReason.Malformed) != before.Item1) return Malformed;
         if (links.Dropped(DropReason.WrongTarget) != before.Item2) return WrongTarget;
         if (links.Dropped(DropReason.UnexpectedHandshake) != before.Item3) return Unexpected;
         if (links.Dropped(DropReason.ConfigurationDiffers) != before.Item4) return Configuration;
-        return links.Dropped(DropReason.UnknownVersion) != before.Item5 ? Version : Answered;
+        return links.Dropped(DropReason.UnknownVersion) != before.Item5 ? Version : Accepted;
     }
 
     public void Dispose()
@@ -130,12 +130,12 @@ internal sealed class HandshakeTarget : Target, IDisposable
         _cluster.Dispose();
     }
 
-    private byte[] Body(HandshakeKind kind, ushort target, ulong digest, byte version)
+    private byte[] EncodeHandshake(HandshakeKind kind, ushort target, ulong digest, byte version)
     {
         var body = new byte[HandshakeBody.Bytes];
-        var boot = kind == HandshakeKind.Hello ? 0 : _cluster.Nodes[0].Boot.Short;
+        var incarnation = kind == HandshakeKind.Hello ? 0 : _cluster.Nodes[0].Incarnation.Short;
         new HandshakeBody(
-            kind, new BodyTarget(new NodeId(target), boot, Cluster.A), version, version, SealAlgorithm.AesGcm, _cluster.Nodes[1].Boot, digest,
+            kind, new BodyTarget(new NodeId(target), incarnation, Cluster.FirstLink), version, version, SealAlgorithm.AesGcm, _cluster.Nodes[1].Incarnation, digest,
             new ChallengeBits(1, 2), kind == HandshakeKind.Hello ? default : new ChallengeBits(3, 4)).Write(body, "0.1.0"u8);
         return body;
     }

@@ -17,7 +17,7 @@ namespace Membership.Fuzz.Targets;
 /// </summary>
 internal abstract class LocalFrameTarget : Target
 {
-    public override IReadOnlyList<string> Reasons { get; } = ["whole frames", "cut off or refused"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["whole frames", "cut off or refused"];
 
     // Buffers have a fixed minimum size. A length prefix alone must not cause an allocation of that length.
     public override long AllocationMax(int length) => (400L * length) + (1024 * 1024);
@@ -28,10 +28,10 @@ internal abstract class LocalFrameTarget : Target
 
     public override IEnumerable<Seed> Seeds()
     {
-        yield return new Seed("one", Framed([0x7a, 1, 9]));
-        yield return new Seed("three", [.. Framed([0x78, 1]), .. Framed([0x7a, 100, .. new byte[100]]), .. Framed([0x78, 2])]);
-        yield return new Seed("empty-frame", [.. Framed([0x78, 1]), .. Framed([])]);
-        yield return new Seed("cut", Framed([0x7a, 1, 9])[..^1]);
+        yield return new Seed("one", AddLengthPrefix([0x7a, 1, 9]));
+        yield return new Seed("three", [.. AddLengthPrefix([0x78, 1]), .. AddLengthPrefix([0x7a, 100, .. new byte[100]]), .. AddLengthPrefix([0x78, 2])]);
+        yield return new Seed("empty-frame", [.. AddLengthPrefix([0x78, 1]), .. AddLengthPrefix([])]);
+        yield return new Seed("cut", AddLengthPrefix([0x7a, 1, 9])[..^1]);
     }
 
     public override int Run(ReadOnlySpan<byte> input)
@@ -39,13 +39,13 @@ internal abstract class LocalFrameTarget : Target
         var rest = input;
         foreach (var frame in Read(input.ToArray()))
         {
-            if (!rest.StartsWith(Framed(frame))) throw new BrokenPromiseException("the reader returned a frame that was not sent");
+            if (!rest.StartsWith(AddLengthPrefix(frame))) throw new PropertyViolationException("the reader returned a frame that was not sent");
             rest = rest[(sizeof(int) + frame.Length)..];
         }
 
         if (rest.Length >= sizeof(int) && BinaryPrimitives.ReadInt32LittleEndian(rest) is > 0 and var next
             && next <= rest.Length - sizeof(int) && IsReadable(rest.Slice(sizeof(int), next)))
-            throw new BrokenPromiseException("the reader lost a complete frame");
+            throw new PropertyViolationException("the reader lost a complete frame");
         return rest.IsEmpty ? 0 : 1;
     }
 
@@ -54,7 +54,7 @@ internal abstract class LocalFrameTarget : Target
 
     protected virtual bool IsReadable(ReadOnlySpan<byte> frame) => true;
 
-    private static byte[] Framed(byte[] frame) => [.. BitConverter.GetBytes(frame.Length), .. frame];
+    private static byte[] AddLengthPrefix(byte[] frame) => [.. BitConverter.GetBytes(frame.Length), .. frame];
 }
 
 /// <summary>Fuzzes the daemon's end of the fast-path socket with lock requests. The bytes arrive in small chunks.</summary>
@@ -69,10 +69,10 @@ internal sealed class LocalRequestTarget : LocalFrameTarget
     {
         List<byte[]> frames = [];
         using var client = new ScriptedClient(sent);
-        using var lane = new FastPathConnection<byte[]>(client, LengthMax, Requests);
+        using var fastPath = new FastPathConnection<byte[]>(client, LengthMax, Requests);
         try
         {
-            while (Next()) frames.Add(lane.Current);
+            while (Next()) frames.Add(fastPath.Current);
         }
         catch (RpcException)
         {
@@ -83,7 +83,7 @@ internal sealed class LocalRequestTarget : LocalFrameTarget
 
         bool Next()
         {
-            var next = lane.MoveNext(CancellationToken.None);
+            var next = fastPath.MoveNext(CancellationToken.None);
             for (var spin = default(SpinWait); !next.IsCompleted; spin.SpinOnce(sleep1Threshold: -1)) client.Wake();
             return next.GetAwaiter().GetResult();
         }
@@ -146,10 +146,10 @@ internal sealed class LocalResponseTarget : LocalFrameTarget
         using (var daemon = listener.Accept()) daemon.Send(sent);
 
         List<byte[]> frames = [];
-        using var lane = NewLane(client);
+        using var fastPath = CreateFastPathSocket(client);
         try
         {
-            while (lane.TryRead(out var frame)) frames.Add(frame.ToArray());
+            while (fastPath.TryRead(out var frame)) frames.Add(frame.ToArray());
         }
         catch (InvalidDataException)
         {
@@ -161,5 +161,5 @@ internal sealed class LocalResponseTarget : LocalFrameTarget
 
     // Calls the private constructor to skip the greeting, which has no parser and would cost a thread switch in each execution.
     [UnsafeAccessor(UnsafeAccessorKind.Constructor)]
-    private static extern FastPathSocket NewLane(Socket socket);
+    private static extern FastPathSocket CreateFastPathSocket(Socket socket);
 }

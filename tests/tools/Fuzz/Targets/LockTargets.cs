@@ -8,18 +8,18 @@ using Membership.Replication;
 namespace Membership.Fuzz.Targets;
 
 /// <summary>A test harness around the lock table of node 3 in a view of three nodes.</summary>
-internal sealed class LockBench
+internal sealed class LockTableHarness
 {
     private static readonly NodeId Self = new(3);
 
-    private readonly uint _rules;
+    private readonly uint _protocolVersion;
     private readonly LockNode _node = new(Self, 3, new FailoverNode(Self, []));
-    private LogPosition _place = new(1, 0);
+    private LogPosition _position = new(1, 0);
 
-    public LockBench(uint rules)
+    public LockTableHarness(uint protocolVersion)
     {
-        _rules = rules;
-        Table.SetProtocolVersion(rules);
+        _protocolVersion = protocolVersion;
+        Table.SetProtocolVersion(protocolVersion);
     }
 
     /// <summary>One lock operation of each kind, ordered so that most of them change the table.</summary>
@@ -46,30 +46,30 @@ internal sealed class LockBench
 
     public void BeginView()
     {
-        var local = new StateWriter { ProtocolVersion = _rules };
+        var local = new StateWriter { ProtocolVersion = _protocolVersion };
         Table.WriteLocal(local);
-        _place = new LogPosition(_place.Era + 1, 0);
-        Table.BeginView(_place,
-            [.. new ushort[] { 1, 2, 3 }.Select(id => new ReplicaMember(new NodeId(id), id, local.ToArray(), _rules))], true);
+        _position = new LogPosition(_position.Era + 1, 0);
+        Table.BeginView(_position,
+            [.. new ushort[] { 1, 2, 3 }.Select(id => new ReplicaMember(new NodeId(id), id, local.ToArray(), _protocolVersion))], true);
     }
 
     public void Apply(NodeId sender, ReadOnlySpan<byte> operation)
     {
-        _place = _place with { Step = _place.Step + 1 };
-        Table.Apply(_place, sender, operation);
+        _position = _position with { Step = _position.Step + 1 };
+        Table.Apply(_position, sender, operation);
     }
 
     /// <summary>Serializes the whole lock table as a single snapshot chunk.</summary>
-    public byte[] Copy()
+    public byte[] WriteSnapshot()
     {
-        var writer = new StateWriter { ProtocolVersion = _rules };
+        var writer = new StateWriter { ProtocolVersion = _protocolVersion };
         Table.BeginSnapshot();
-        return Table.WriteChunk(writer, int.MaxValue) ? writer.ToArray() : throw new BrokenPromiseException("the lock table snapshot is incomplete");
+        return Table.WriteChunk(writer, int.MaxValue) ? writer.ToArray() : throw new PropertyViolationException("the lock table snapshot is incomplete");
     }
 
-    public bool TryRead(ReadOnlySpan<byte> copy)
+    public bool TryReadSnapshot(ReadOnlySpan<byte> copy)
     {
-        var reader = new StateReader(copy) { ProtocolVersion = _rules };
+        var reader = new StateReader(copy) { ProtocolVersion = _protocolVersion };
         Table.ReadChunk(ref reader, isFirst: true, isLast: true);
         return reader.IsComplete;
     }
@@ -80,20 +80,20 @@ internal sealed class LockOperationTarget : OperationTarget
 {
     public override string Name => "locks/operations";
 
-    protected override IEnumerable<byte[]> Examples => LockBench.Operations.Select(operation => operation.ToBytes());
+    protected override IEnumerable<byte[]> Examples => LockTableHarness.Operations.Select(operation => operation.ToBytes());
 
     protected override byte[]? Reencode(byte[] operation) => LockOperation.Read(operation)?.ToBytes();
 
-    protected override void Apply(uint rules, List<(NodeId Sender, byte[] Bytes)> operations)
+    protected override void Apply(uint protocolVersion, List<(NodeId Sender, byte[] Bytes)> operations)
     {
-        var bench = new LockBench(rules);
-        bench.BeginView();
-        foreach (var (sender, bytes) in operations) bench.Apply(sender, bytes);
+        var harness = new LockTableHarness(protocolVersion);
+        harness.BeginView();
+        foreach (var (sender, bytes) in operations) harness.Apply(sender, bytes);
 
-        var copy = new LockBench(rules);
-        if (!copy.TryRead(bench.Copy()) || !copy.Copy().SequenceEqual(bench.Copy()))
-            throw new BrokenPromiseException("the lock table snapshot does not round-trip");
-        bench.BeginView();
+        var copy = new LockTableHarness(protocolVersion);
+        if (!copy.TryReadSnapshot(harness.WriteSnapshot()) || !copy.WriteSnapshot().SequenceEqual(harness.WriteSnapshot()))
+            throw new PropertyViolationException("the lock table snapshot does not round-trip");
+        harness.BeginView();
     }
 }
 
@@ -104,21 +104,21 @@ internal sealed class LockStateTarget : TableTarget
 
     public override IEnumerable<Seed> Seeds()
     {
-        foreach (var (rules, count) in Versions.SelectMany(_ => new[] { 1, 7, 11 }, (rules, count) => (rules, count)))
+        foreach (var (protocolVersion, count) in Versions.SelectMany(_ => new[] { 1, 7, 11 }, (protocolVersion, count) => (protocolVersion, count)))
         {
-            var bench = new LockBench(rules);
-            bench.BeginView();
-            foreach (var operation in LockBench.Operations.Take(count)) bench.Apply(new NodeId(2), operation.ToBytes());
-            yield return new Seed($"version-{rules}-after-{count}", [(byte)rules, .. bench.Copy()]);
+            var harness = new LockTableHarness(protocolVersion);
+            harness.BeginView();
+            foreach (var operation in LockTableHarness.Operations.Take(count)) harness.Apply(new NodeId(2), operation.ToBytes());
+            yield return new Seed($"version-{protocolVersion}-after-{count}", [(byte)protocolVersion, .. harness.WriteSnapshot()]);
         }
     }
 
     protected override bool Read(byte selector, ReadOnlySpan<byte> bytes)
     {
-        var bench = new LockBench(VersionOf(selector));
-        if (!bench.TryRead(bytes)) return false;
-        if (!new LockBench(VersionOf(selector)).TryRead(bench.Copy())) throw new BrokenPromiseException("an accepted lock table cannot be transferred to another member");
-        bench.BeginView();
+        var harness = new LockTableHarness(SelectProtocolVersion(selector));
+        if (!harness.TryReadSnapshot(bytes)) return false;
+        if (!new LockTableHarness(SelectProtocolVersion(selector)).TryReadSnapshot(harness.WriteSnapshot())) throw new PropertyViolationException("an accepted lock table cannot be transferred to another member");
+        harness.BeginView();
         return true;
     }
 }

@@ -8,26 +8,26 @@ namespace Membership.Fuzz.Targets;
 /// <summary>Fuzzes complete, running nodes with arbitrary ring packets from an authenticated member. A node may produce effects, but must never throw.</summary>
 internal sealed class NodeTarget : Target, IDisposable
 {
-    private const int RunEvery = 16;
+    private const int ExecutionsPerClusterStep = 16;
 
     private static readonly PacketKind[] Kinds = [.. Enum.GetValues<PacketKind>()];
 
     private readonly byte[] _body = new byte[4096];
     private readonly List<byte[]> _packets = [];
-    private Cluster _cluster = new(3, isSealedForReal: false);
-    private Forger _forger;
-    private readonly Token _last = new();
+    private Cluster _cluster = new(3, usesRealCipher: false);
+    private DatagramForger _forger;
+    private readonly Token _lastToken = new();
     private int _runs;
 
     public NodeTarget()
     {
-        _forger = new Forger(_cluster);
-        Begin(isFirst: true);
+        _forger = new DatagramForger(_cluster);
+        ResetState(isFirst: true);
     }
 
     public override string Name => "node/packet";
 
-    public override IReadOnlyList<string> Reasons { get; } = [.. Enum.GetValues<PacketKind>().Select(kind => $"{kind} understood"), .. Enum.GetValues<PacketKind>().Where(kind => kind != PacketKind.HoldCancel).Select(kind => $"{kind} malformed"), "no packet"];
+    public override IReadOnlyList<string> Outcomes { get; } = [.. Enum.GetValues<PacketKind>().Select(kind => $"{kind} understood"), .. Enum.GetValues<PacketKind>().Where(kind => kind != PacketKind.HoldCancel).Select(kind => $"{kind} malformed"), "no packet"];
 
     public override int LengthMax => 1400;
 
@@ -44,9 +44,9 @@ internal sealed class NodeTarget : Target, IDisposable
     {
         foreach (var (packet, index) in _packets.GroupBy(packet => packet[0]).SelectMany(kind => kind.Take(1).Concat(kind.TakeLast(2))).Select((packet, index) => (packet, index)))
             yield return new Seed($"{((PacketKind)packet[0]).ToString().ToLowerInvariant()}-{index}", packet);
-        yield return new Seed("leave", [(byte)PacketKind.Leave, .. RingBytes()]);
-        yield return new Seed("hold-cancel", [(byte)PacketKind.HoldCancel, .. RingBytes()]);
-        yield return new Seed("announce", Announce());
+        yield return new Seed("leave", [(byte)PacketKind.Leave, .. EncodeRingId()]);
+        yield return new Seed("hold-cancel", [(byte)PacketKind.HoldCancel, .. EncodeRingId()]);
+        yield return new Seed("announce", EncodeAnnounce());
         foreach (var target in new Target[] { new TokenTarget(), new CommitTokenTarget(), new JoinTarget(), new DataFrameTarget() })
         {
             var kind = target switch { TokenTarget => PacketKind.Token, CommitTokenTarget => PacketKind.CommitToken, JoinTarget => PacketKind.Join, _ => PacketKind.Data };
@@ -54,7 +54,7 @@ internal sealed class NodeTarget : Target, IDisposable
         }
     }
 
-    public override void Reset() => Begin(isFirst: false);
+    public override void Reset() => ResetState(isFirst: false);
 
     /// <summary>Gives a packet the current ring id, and gives a token a new sequence number, so that it is not dropped as stale.</summary>
     public override void Repair(Span<byte> input)
@@ -65,25 +65,25 @@ internal sealed class NodeTarget : Target, IDisposable
         BinaryPrimitives.WriteUInt16LittleEndian(input[at..], view.Id.Ring.Representative.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(input[(at + 2)..], view.Id.Ring.Sequence);
         BinaryPrimitives.WriteUInt64LittleEndian(input[(at + 10)..], view.Id.Ring.Incarnation);
-        if (at == 1 && input[0] == (byte)PacketKind.Token) BinaryPrimitives.WriteUInt64LittleEndian(input[19..], _last.TokenSeq + 1 + (input[19] & 3UL));
+        if (at == 1 && input[0] == (byte)PacketKind.Token) BinaryPrimitives.WriteUInt64LittleEndian(input[19..], _lastToken.TokenSeq + 1 + (input[19] & 3UL));
     }
 
     public override void Prepare()
     {
-        if (++_runs % RunEvery == 0) GoOn();
+        if (++_runs % ExecutionsPerClusterStep == 0) AdvanceCluster();
     }
 
     public override int Run(ReadOnlySpan<byte> input)
     {
         var node = _cluster.Nodes[0];
-        var malformed = node.Malformed;
+        var malformed = node.MalformedCount;
         _body[0] = (byte)BodyKind.Frame;
         input.CopyTo(_body.AsSpan(1));
-        node.Core.OnDatagram(_cluster.Now, Cluster.A, new NodeId(2), _forger.Seal(_body.AsSpan(0, 1 + input.Length)), node);
+        node.Core.OnDatagram(_cluster.Now, Cluster.FirstLink, new NodeId(2), _forger.Seal(_body.AsSpan(0, 1 + input.Length)), node);
         node.Core.OnBatchEnd(_cluster.Now, node);
-        var isMalformed = node.Malformed != malformed;
+        var isMalformed = node.MalformedCount != malformed;
         var kind = input.IsEmpty ? -1 : Array.IndexOf(Kinds, (PacketKind)input[0]);
-        if (kind < 0) return Reasons.Count - 1;
+        if (kind < 0) return Outcomes.Count - 1;
         return isMalformed ? Kinds.Length + Math.Min(kind, Kinds.Length - 2) : kind;
     }
 
@@ -94,25 +94,25 @@ internal sealed class NodeTarget : Target, IDisposable
     }
 
     /// <summary>Lets all nodes run briefly and send messages of their own.</summary>
-    private void GoOn()
+    private void AdvanceCluster()
     {
-        _cluster.Run(TimeSpan.FromMilliseconds(_runs % (64 * RunEvery) == 0 ? 1500 : 1));
-        var sender = _cluster.Nodes[_runs / RunEvery % 3];
-        _ = sender.Core.Submit(_cluster.Now, "still here"u8, (_runs & RunEvery) == 0 ? DeliveryLevel.Agreed : DeliveryLevel.Safe, sender);
+        _cluster.Run(TimeSpan.FromMilliseconds(_runs % (64 * ExecutionsPerClusterStep) == 0 ? 1500 : 1));
+        var sender = _cluster.Nodes[_runs / ExecutionsPerClusterStep % 3];
+        _ = sender.Core.Submit(_cluster.Now, "still here"u8, (_runs & ExecutionsPerClusterStep) == 0 ? DeliveryLevel.Agreed : DeliveryLevel.Safe, sender);
         sender.Core.OnSubmitted(_cluster.Now, sender);
         foreach (var node in _cluster.Nodes)
         {
             if (node.Core.View is { } view && !view.Members.Any(member => member.Node == _cluster.Table[_cluster.Nodes.IndexOf(node)]))
-                throw new BrokenPromiseException("a node installed a view that does not contain the node itself");
+                throw new PropertyViolationException("a node installed a view that does not contain the node itself");
         }
     }
 
-    private void Begin(bool isFirst)
+    private void ResetState(bool isFirst)
     {
         _forger.Dispose();
         _cluster.Dispose();
         _runs = 0;
-        _cluster = new Cluster(3, isSealedForReal: false) { Recording = [] };
+        _cluster = new Cluster(3, usesRealCipher: false) { RecordedDatagrams = [] };
         _cluster.Form();
         foreach (var host in _cluster.Nodes)
         {
@@ -123,20 +123,20 @@ internal sealed class NodeTarget : Target, IDisposable
         }
 
         _cluster.Run(TimeSpan.FromMilliseconds(20));
-        foreach (var datagram in _cluster.Recording!)
+        foreach (var datagram in _cluster.RecordedDatagrams!)
         {
             if (datagram[1] != (byte)WireClass.Sealed) continue;
             var packet = datagram[24] switch { (byte)BodyKind.Frame => datagram[25..^16], (byte)BodyKind.TargetedFrame => datagram[36..^16], _ => [] };
             if (packet.Length == 0) continue;
             if (isFirst) _packets.Add(packet);
-            if (packet[0] == (byte)PacketKind.Token) _last.TryRead(packet.AsSpan(1));
+            if (packet[0] == (byte)PacketKind.Token) _lastToken.TryRead(packet.AsSpan(1));
         }
 
-        _cluster.Recording = null;
-        _forger = new Forger(_cluster);
+        _cluster.RecordedDatagrams = null;
+        _forger = new DatagramForger(_cluster);
     }
 
-    private byte[] RingBytes()
+    private byte[] EncodeRingId()
     {
         var bytes = new byte[18];
         var ring = _cluster.Nodes[0].Core.View!.Id.Ring; // not null: the ring has formed
@@ -146,7 +146,7 @@ internal sealed class NodeTarget : Target, IDisposable
         return bytes;
     }
 
-    private byte[] Announce()
+    private byte[] EncodeAnnounce()
     {
         var buffer = new byte[128];
         var writer = new PacketWriter(buffer);

@@ -33,7 +33,7 @@ internal abstract class PacemakerTarget : DiskTarget
         }
         """u8;
 
-    public override IReadOnlyList<byte[]> Words { get; } =
+    public override IReadOnlyList<byte[]> DictionaryTokens { get; } =
     [
         .. new[]
         {
@@ -67,7 +67,7 @@ internal abstract class PacemakerTarget : DiskTarget
         var errors = ConfigurationReader.Read("membership.yaml", output.ToArray(), null).Errors;
         return errors.Count == 0
             ? 0
-            : throw new BrokenPromiseException($"the daemon rejects the imported configuration: {errors[0].Path} {errors[0].Text}");
+            : throw new PropertyViolationException($"the daemon rejects the imported configuration: {errors[0].Path} {errors[0].Text}");
     }
 }
 
@@ -78,8 +78,8 @@ internal sealed class CrmTarget : PacemakerTarget
 
     public override IEnumerable<Seed> Seeds() =>
     [
-        Yaml.Text("switch", "primitive pdu stonith:fence_apc params ip=10.0.9.1 username=ha password=x pcmk_host_map=\"n1:1;n2:2,3\"\n"),
-        Yaml.Text("boards", """
+        Yaml.TextSeed("switch", "primitive pdu stonith:fence_apc params ip=10.0.9.1 username=ha password=x pcmk_host_map=\"n1:1;n2:2,3\"\n"),
+        Yaml.TextSeed("boards", """
             node 1: n1
             node 2: n2
             primitive b1 stonith:fence_ipmilan \
@@ -112,8 +112,8 @@ internal sealed class CibTarget : PacemakerTarget
 
     public override IEnumerable<Seed> Seeds() =>
     [
-        Yaml.Text("switch", $"<cib><configuration><resources>\n{Device}\n</resources></configuration></cib>\n"),
-        Yaml.Text("levels", $"""
+        Yaml.TextSeed("switch", $"<cib><configuration><resources>\n{Device}\n</resources></configuration></cib>\n"),
+        Yaml.TextSeed("levels", $"""
             <cib><configuration>
             <crm_config><cluster_property_set id="o"><nvpair name="stonith-timeout" value="60s"/></cluster_property_set></crm_config>
             <nodes><node id="1" uname="n1"/><node id="2" uname="n2"/></nodes>

@@ -12,13 +12,13 @@ internal sealed class QuorumMessageTarget : Target, IQuorumEffects
     private static readonly RingId Ring = new(new NodeId(1), 4, 11);
 
     private QuorumNode _node = null!; // set by ResetState
-    private QuorumNode _waiting = null!;
+    private QuorumNode _nodeAwaitingReports = null!;
 
-    public QuorumMessageTarget() => Begin();
+    public QuorumMessageTarget() => ResetState();
 
     public override string Name => "quorum/message";
 
-    public override IReadOnlyList<string> Reasons { get; } = ["understood", "of another ring", "malformed"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["understood", "of another ring", "malformed"];
 
     public override int LengthMax => 512;
 
@@ -32,13 +32,13 @@ internal sealed class QuorumMessageTarget : Target, IQuorumEffects
     {
         foreach (var (name, record) in new[] { ("empty", QuorumRecord.Empty), ("small", Records.Small), ("wide", Records.Wide) })
         {
-            yield return Of($"report-{name}", 2, QuorumMessageKind.Report, Ring, writer => new QuorumReport(false, true, false, record).Write(writer));
-            yield return Of($"report-{name}-waiting", 130, QuorumMessageKind.Report, Ring, writer => new QuorumReport(true, false, true, record).Write(writer));
+            yield return CreateSeed($"report-{name}", 2, QuorumMessageKind.Report, Ring, writer => new QuorumReport(false, true, false, record).Write(writer));
+            yield return CreateSeed($"report-{name}-waiting", 130, QuorumMessageKind.Report, Ring, writer => new QuorumReport(true, false, true, record).Write(writer));
         }
 
         foreach (var kind in Enum.GetValues<ProposalKind>())
         {
-            yield return Of($"propose-{kind}".ToLowerInvariant(), 1, QuorumMessageKind.Propose, Ring, writer =>
+            yield return CreateSeed($"propose-{kind}".ToLowerInvariant(), 1, QuorumMessageKind.Propose, Ring, writer =>
             {
                 writer.UInt64(5);
                 writer.Byte((byte)kind);
@@ -48,22 +48,22 @@ internal sealed class QuorumMessageTarget : Target, IQuorumEffects
             });
         }
 
-        yield return Of("acknowledge", 3, QuorumMessageKind.Acknowledge, Ring, writer => writer.UInt64(1));
-        yield return Of("other-ring", 3, QuorumMessageKind.Acknowledge, Ring with { Sequence = 8 }, writer => writer.UInt64(1));
-        yield return Of("elsewhere", 2, QuorumMessageKind.LastGrantElsewhere, Ring, writer => writer.UInt32(5));
-        yield return Of("witness", 2, QuorumMessageKind.Witness, Ring, writer =>
+        yield return CreateSeed("acknowledge", 3, QuorumMessageKind.Acknowledge, Ring, writer => writer.UInt64(1));
+        yield return CreateSeed("other-ring", 3, QuorumMessageKind.Acknowledge, Ring with { Sequence = 8 }, writer => writer.UInt64(1));
+        yield return CreateSeed("elsewhere", 2, QuorumMessageKind.LastGrantElsewhere, Ring, writer => writer.UInt32(5));
+        yield return CreateSeed("witness", 2, QuorumMessageKind.Witness, Ring, writer =>
         {
             writer.Byte(1);
             writer.UInt64(9);
         });
     }
 
-    public override void Reset() => Begin();
+    public override void Reset() => ResetState();
 
     public override int Run(ReadOnlySpan<byte> input)
     {
         if (input.IsEmpty) return 2;
-        var node = input[0] >= 128 ? _waiting : _node;
+        var node = input[0] >= 128 ? _nodeAwaitingReports : _node;
         var before = node.MalformedCount;
         var sender = Members[input[0] % 3];
         node.OnMessage(default, new Delivery(Ring, new Seq(9), 0, sender.Node, sender.Incarnation, 1, DeliveryLevel.Agreed, 1), input[1..], this);
@@ -89,10 +89,10 @@ internal sealed class QuorumMessageTarget : Target, IQuorumEffects
     {
     }
 
-    private void Begin()
+    private void ResetState()
     {
-        _node = Make();
-        _waiting = Make();
+        _node = CreateNode();
+        _nodeAwaitingReports = CreateNode();
         var writer = new StateWriter();
         writer.Byte((byte)QuorumMessageKind.Report);
         writer.Ring(Ring);
@@ -100,7 +100,7 @@ internal sealed class QuorumMessageTarget : Target, IQuorumEffects
         foreach (var member in Members) _node.OnMessage(default, new Delivery(Ring, new Seq(1), 0, member.Node, member.Incarnation, 1, DeliveryLevel.Agreed, 1), writer.ToArray(), this);
     }
 
-    private QuorumNode Make()
+    private QuorumNode CreateNode()
     {
         var node = new QuorumNode(
             new QuorumOptions { Self = new NodeId(1), Voters = [.. Members.Select(member => new Voter(member.Node, 1))], Witness = WitnessAlgorithm.LastManStanding, WitnessVotes = 2 }, 11, null);
@@ -108,7 +108,7 @@ internal sealed class QuorumMessageTarget : Target, IQuorumEffects
         return node;
     }
 
-    private static Seed Of(string name, byte selector, QuorumMessageKind kind, RingId ring, Action<StateWriter> write)
+    private static Seed CreateSeed(string name, byte selector, QuorumMessageKind kind, RingId ring, Action<StateWriter> write)
     {
         var writer = new StateWriter();
         writer.Byte(selector);

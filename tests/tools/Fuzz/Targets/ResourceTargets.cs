@@ -7,7 +7,7 @@ using Membership.Replication;
 namespace Membership.Fuzz.Targets;
 
 /// <summary>A test harness around the resource table of node 1 in a view of nodes 1 and 2. Node 3 is absent.</summary>
-internal sealed class ResourceBench : IFailoverEffects
+internal sealed class ResourceTableHarness : IFailoverEffects
 {
     private static readonly NodeId One = new(1), Two = new(2), Three = new(3);
 
@@ -19,14 +19,14 @@ internal sealed class ResourceBench : IFailoverEffects
     ];
 
     private readonly FailoverNode _node = new(One, Resources);
-    private readonly uint _rules;
-    private LogPosition _place = new(1, 0);
+    private readonly uint _protocolVersion;
+    private LogPosition _position = new(1, 0);
 
-    public ResourceBench(uint rules)
+    public ResourceTableHarness(uint protocolVersion)
     {
-        (_rules, Table) = (rules, new RecordedTable(_node, Log));
+        (_protocolVersion, Table) = (protocolVersion, new RecordedTable(_node, Log));
         Log.Read(Resources);
-        Table.SetProtocolVersion(rules);
+        Table.SetProtocolVersion(protocolVersion);
     }
 
     /// <summary>One resource operation of each kind, ordered so that most of them change the table.</summary>
@@ -52,44 +52,44 @@ internal sealed class ResourceBench : IFailoverEffects
     public ISmallTable Table { get; }
 
     /// <summary>Creates a harness and applies the given number of leading <see cref="Operations"/> to it.</summary>
-    public static ResourceBench After(uint rules, int operations)
+    public static ResourceTableHarness CreateAfter(uint protocolVersion, int operations)
     {
-        var bench = new ResourceBench(rules);
-        bench.BeginView();
-        foreach (var operation in Operations.Take(operations)) bench.Apply(Two, operation.ToBytes());
-        return bench;
+        var harness = new ResourceTableHarness(protocolVersion);
+        harness.BeginView();
+        foreach (var operation in Operations.Take(operations)) harness.Apply(Two, operation.ToBytes());
+        return harness;
     }
 
     public void BeginView()
     {
-        var report = new StateWriter { ProtocolVersion = _rules };
+        var report = new StateWriter { ProtocolVersion = _protocolVersion };
         Table.WriteLocal(report);
         var local = report.ToArray();
         local[0] = (byte)KeeperState.There;
         Table.OnQuorumState(new QuorumState(null, true, 2, 2, 3, "", [], 1, false, false, []));
-        Table.BeginView(_place, [new ReplicaMember(One, 1, local, _rules), new ReplicaMember(Two, 2, local, _rules)], earlierLeasesExpired: true);
+        Table.BeginView(_position, [new ReplicaMember(One, 1, local, _protocolVersion), new ReplicaMember(Two, 2, local, _protocolVersion)], earlierLeasesExpired: true);
         Settle();
     }
 
     public void Apply(NodeId sender, ReadOnlySpan<byte> operation)
     {
-        _place = _place with { Step = _place.Step + 1 };
-        Table.Apply(_place, sender, operation);
+        _position = _position with { Step = _position.Step + 1 };
+        Table.Apply(_position, sender, operation);
         Settle();
     }
 
     /// <summary>Serializes the resource table as it is sent to another member.</summary>
-    public byte[] State() => Write(Table.Write);
+    public byte[] SerializeState() => Write(Table.Write);
 
     /// <summary>Serializes the resource table as it is written to disk.</summary>
-    public byte[] DurableState() => Write(Table.WriteDurable);
+    public byte[] SerializeDurableState() => Write(Table.WriteDurable);
 
     void IFailoverEffects.StartResource(ResourceSpec spec, ulong startNumber) => ArgumentNullException.ThrowIfNull(spec);
 
     void IFailoverEffects.StopResource(string name, ulong startNumber, TimeSpan? within) => ArgumentNullException.ThrowIfNull(name);
 
     void IFailoverEffects.SubmitOperation(ReadOnlySpan<byte> operation) =>
-        _ = Operation.Read(operation) ?? throw new BrokenPromiseException("the node submitted an operation that cannot be parsed");
+        _ = Operation.Read(operation) ?? throw new PropertyViolationException("the node submitted an operation that cannot be parsed");
 
     void IFailoverEffects.OperationDone(ulong number)
     {
@@ -100,13 +100,13 @@ internal sealed class ResourceBench : IFailoverEffects
 
     private void Settle()
     {
-        _node.Settle(new Instant((long)_place.Step * 1_000_000_000), this);
+        _node.Settle(new Instant((long)_position.Step * 1_000_000_000), this);
         Log.Settle(_node.State);
     }
 
     private byte[] Write(Action<StateWriter> write)
     {
-        var writer = new StateWriter { ProtocolVersion = _rules };
+        var writer = new StateWriter { ProtocolVersion = _protocolVersion };
         write(writer);
         return writer.ToArray();
     }
@@ -119,54 +119,54 @@ internal sealed class ResourceOperationTarget : OperationTarget
 
     public override int Weight => 1;
 
-    protected override IEnumerable<byte[]> Examples => ResourceBench.Operations.Select(operation => operation.ToBytes());
+    protected override IEnumerable<byte[]> Examples => ResourceTableHarness.Operations.Select(operation => operation.ToBytes());
 
     protected override byte[]? Reencode(byte[] operation) => Operation.Read(operation)?.ToBytes();
 
-    protected override void Apply(uint rules, List<(NodeId Sender, byte[] Bytes)> operations)
+    protected override void Apply(uint protocolVersion, List<(NodeId Sender, byte[] Bytes)> operations)
     {
-        var bench = ResourceBench.After(rules, 0);
+        var harness = ResourceTableHarness.CreateAfter(protocolVersion, 0);
         foreach (var (sender, bytes) in operations)
         {
             // A node reports only the digest of a file that it has read itself.
-            if (sender.Value != 1 || Operation.Read(bytes) is not Operation.SectionRead) bench.Apply(sender, bytes);
+            if (sender.Value != 1 || Operation.Read(bytes) is not Operation.SectionRead) harness.Apply(sender, bytes);
         }
 
-        var copy = new ResourceBench(rules);
-        var reader = new StateReader(bench.State()) { ProtocolVersion = rules };
+        var copy = new ResourceTableHarness(protocolVersion);
+        var reader = new StateReader(harness.SerializeState()) { ProtocolVersion = protocolVersion };
         copy.Table.Read(ref reader);
-        if (!reader.IsComplete || !copy.State().SequenceEqual(bench.State()))
-            throw new BrokenPromiseException("the resource table state does not round-trip");
+        if (!reader.IsComplete || !copy.SerializeState().SequenceEqual(harness.SerializeState()))
+            throw new PropertyViolationException("the resource table state does not round-trip");
     }
 }
 
 /// <summary>Fuzzes the resource table state received from another member or read from disk. The first byte is the protocol version, plus 128 for the on-disk format.</summary>
 internal sealed class ResourceStateTarget : TableTarget
 {
-    private const byte Durable = 128;
+    private const byte DurableFlag = 128;
 
     public override string Name => "resources/state";
 
     public override IEnumerable<Seed> Seeds()
     {
-        foreach (var (rules, operations) in Versions.SelectMany(_ => new[] { 4, 21, 30 }, (rules, operations) => (rules, operations)))
+        foreach (var (protocolVersion, operations) in Versions.SelectMany(_ => new[] { 4, 21, 30 }, (protocolVersion, operations) => (protocolVersion, operations)))
         {
-            var bench = ResourceBench.After(rules, operations);
-            yield return new Seed($"sent-{rules}-{operations}", [(byte)rules, .. bench.State()]);
-            yield return new Seed($"stored-{rules}-{operations}", [(byte)(rules | Durable), .. bench.DurableState()]);
+            var harness = ResourceTableHarness.CreateAfter(protocolVersion, operations);
+            yield return new Seed($"sent-{protocolVersion}-{operations}", [(byte)protocolVersion, .. harness.SerializeState()]);
+            yield return new Seed($"stored-{protocolVersion}-{operations}", [(byte)(protocolVersion | DurableFlag), .. harness.SerializeDurableState()]);
         }
     }
 
     protected override bool Read(byte selector, ReadOnlySpan<byte> bytes)
     {
-        var bench = new ResourceBench(VersionOf(selector));
-        var before = bench.State();
-        var reader = new StateReader(bytes) { ProtocolVersion = VersionOf(selector) };
-        if (selector >= Durable) bench.Table.ReadDurable(ref reader);
-        else bench.Table.Read(ref reader);
+        var harness = new ResourceTableHarness(SelectProtocolVersion(selector));
+        var before = harness.SerializeState();
+        var reader = new StateReader(bytes) { ProtocolVersion = SelectProtocolVersion(selector) };
+        if (selector >= DurableFlag) harness.Table.ReadDurable(ref reader);
+        else harness.Table.Read(ref reader);
 
-        if (reader.HasFailed && !before.SequenceEqual(bench.State())) throw new BrokenPromiseException("a rejected state modified the resource table");
-        if (reader.IsComplete) bench.BeginView();
+        if (reader.HasFailed && !before.SequenceEqual(harness.SerializeState())) throw new PropertyViolationException("a rejected state modified the resource table");
+        if (reader.IsComplete) harness.BeginView();
         return reader.IsComplete;
     }
 }

@@ -13,7 +13,7 @@ internal sealed class RichErrorTarget : Target
 {
     public override string Name => "grpc/rich-error";
 
-    public override IReadOnlyList<string> Reasons { get; } = ["details", "none that are known"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["details", "none that are known"];
 
     public override long AllocationMax(int length) => (200L * length) + (16 * 1024);
 

@@ -13,7 +13,7 @@ internal static class RingExamples
 
     public static RingId OldRing { get; } = new(new NodeId(2), 1, 0xfedc_ba98);
 
-    public static byte[] Cut(byte[] buffer, int length) => buffer[1..length];
+    public static byte[] StripKindByte(byte[] buffer, int length) => buffer[1..length];
 }
 
 /// <summary>Checks that a parsed packet round-trips by writing it, parsing the result and writing it again. The first parse may translate a foreign node table, but from then on the bytes must not change.</summary>
@@ -21,26 +21,26 @@ internal static class RingExamples
 /// <param name="write">Writes the parsed packet.</param>
 /// <param name="readAgain">Parses the written bytes into a second instance.</param>
 /// <param name="writeAgain">Writes the second instance.</param>
-internal sealed class SecondReading(int bytesMax, Writer write, Reader readAgain, Writer writeAgain)
+internal sealed class RoundTripChecker(int bytesMax, PacketEncoder write, PacketDecoder readAgain, PacketEncoder writeAgain)
 {
     private readonly byte[] _once = new byte[bytesMax];
     private readonly byte[] _twice = new byte[bytesMax];
 
     /// <summary>Throws if the parsed packet does not round-trip.</summary>
-    /// <param name="what">The kind of packet, for the error message.</param>
-    public void Check(string what)
+    /// <param name="packetKind">The kind of packet, for the error message.</param>
+    public void Check(string packetKind)
     {
         var length = write(_once);
         if (!readAgain(_once.AsSpan(1, length - 1)) || writeAgain(_twice) != length || !_twice.AsSpan(0, length).SequenceEqual(_once.AsSpan(0, length)))
-            throw new BrokenPromiseException($"{what} was accepted but does not round-trip");
+            throw new PropertyViolationException($"{packetKind} was accepted but does not round-trip");
     }
 }
 
 /// <summary>Writes a packet, including its kind byte, and returns its length.</summary>
-internal delegate int Writer(Span<byte> buffer);
+internal delegate int PacketEncoder(Span<byte> buffer);
 
 /// <summary>Reads a packet without its kind byte.</summary>
-internal delegate bool Reader(ReadOnlySpan<byte> bytes);
+internal delegate bool PacketDecoder(ReadOnlySpan<byte> bytes);
 
 /// <summary>Fuzzes the ring's token. The input excludes the kind byte.</summary>
 internal sealed class TokenTarget : Target
@@ -51,7 +51,7 @@ internal sealed class TokenTarget : Target
 
     public override string Name => "totem/token";
 
-    public override IReadOnlyList<string> Reasons { get; } = ["read", "too short", "more requests than a token has", "bytes left over or missing", "numbers that cannot be"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["read", "too short", "more requests than a token has", "bytes left over or missing", "numbers that cannot be"];
 
     public override IEnumerable<Seed> Seeds()
     {
@@ -69,7 +69,7 @@ internal sealed class TokenTarget : Target
         {
             var length = _token.Write(_written);
             if (!input.SequenceEqual(_written.AsSpan(1, length - 1)) || !_again.TryRead(_written.AsSpan(1, length - 1)))
-                throw new BrokenPromiseException("a token was accepted but does not round-trip");
+                throw new PropertyViolationException("a token was accepted but does not round-trip");
             return 0;
         }
 
@@ -97,7 +97,7 @@ internal sealed class TokenTarget : Target
         };
         for (var i = 0; i < requests; i++) token.TryAddRequest(new SeqRange(new Seq(101 + (ulong)(5 * i)), 2));
         var buffer = new byte[Token.BytesMax];
-        return RingExamples.Cut(buffer, token.Write(buffer));
+        return RingExamples.StripKindByte(buffer, token.Write(buffer));
     }
 }
 
@@ -105,17 +105,17 @@ internal sealed class TokenTarget : Target
 internal sealed class CommitTokenTarget : Target
 {
     private readonly CommitToken _token = new(RingExamples.Table);
-    private readonly SecondReading _second;
+    private readonly RoundTripChecker _roundTrip;
 
     public CommitTokenTarget()
     {
         var again = new CommitToken(RingExamples.Table);
-        _second = new SecondReading(CommitToken.BytesMax, _token.Write, again.TryRead, again.Write);
+        _roundTrip = new RoundTripChecker(CommitToken.BytesMax, _token.Write, again.TryRead, again.Write);
     }
 
     public override string Name => "totem/commit-token";
 
-    public override IReadOnlyList<string> Reasons { get; } = ["read", "too short", "no table of nodes", "a table and nothing that fits it"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["read", "too short", "no table of nodes", "a table and nothing that fits it"];
 
     public override IEnumerable<Seed> Seeds()
     {
@@ -134,7 +134,7 @@ internal sealed class CommitTokenTarget : Target
     {
         if (_token.TryRead(input))
         {
-            _second.Check("a commit token");
+            _roundTrip.Check("a commit token");
             return 0;
         }
 
@@ -154,7 +154,7 @@ internal sealed class CommitTokenTarget : Target
 
         token.Visits = visits;
         var buffer = new byte[CommitToken.BytesMax];
-        return RingExamples.Cut(buffer, token.Write(buffer));
+        return RingExamples.StripKindByte(buffer, token.Write(buffer));
     }
 }
 
@@ -162,17 +162,17 @@ internal sealed class CommitTokenTarget : Target
 internal sealed class JoinTarget : Target
 {
     private readonly JoinMessage _join = new(RingExamples.Table);
-    private readonly SecondReading _second;
+    private readonly RoundTripChecker _roundTrip;
 
     public JoinTarget()
     {
         var again = new JoinMessage(RingExamples.Table);
-        _second = new SecondReading(JoinMessage.BytesMax, _join.Write, again.TryRead, again.Write);
+        _roundTrip = new RoundTripChecker(JoinMessage.BytesMax, _join.Write, again.TryRead, again.Write);
     }
 
     public override string Name => "totem/join";
 
-    public override IReadOnlyList<string> Reasons { get; } = ["read", "too short", "no table of nodes", "a table and nothing that fits it"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["read", "too short", "no table of nodes", "a table and nothing that fits it"];
 
     public override IEnumerable<Seed> Seeds()
     {
@@ -188,7 +188,7 @@ internal sealed class JoinTarget : Target
     {
         if (_join.TryRead(input))
         {
-            _second.Check("a Join");
+            _roundTrip.Check("a Join");
             return 0;
         }
 
@@ -201,7 +201,7 @@ internal sealed class JoinTarget : Target
         var join = new JoinMessage(RingExamples.Table) { Epoch = 3, Ring = RingExamples.Ring, RingSequenceMax = 8, Proposal = new NodeSet(proposal) };
         for (var i = 0; i < rows; i++) join.SetRow(i, new ConnectivityRow(1000 + (ulong)i, 2, new NodeSet(7)));
         var buffer = new byte[JoinMessage.BytesMax];
-        return RingExamples.Cut(buffer, join.Write(buffer));
+        return RingExamples.StripKindByte(buffer, join.Write(buffer));
     }
 }
 
@@ -210,7 +210,7 @@ internal sealed class DataFrameTarget : Target
 {
     public override string Name => "totem/data-frame";
 
-    public override IReadOnlyList<string> Reasons { get; } = ["pieces", "an old ring's frame inside", "too short", "no frame, or flags that are unknown", "no number or sender", "pieces or inner frame that make no sense"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["pieces", "an old ring's frame inside", "too short", "no frame, or flags that are unknown", "no number or sender", "pieces or inner frame that make no sense"];
 
     public override int LengthMax => 1500;
 
@@ -240,7 +240,7 @@ internal sealed class DataFrameTarget : Target
         var pieces = new PieceReader(frame.Body);
         var bytes = 0;
         while (pieces.TryNext(out var piece)) bytes += piece.Payload.Length;
-        if (pieces.IsMalformed || bytes > input.Length) throw new BrokenPromiseException("a frame was accepted but its pieces cannot be parsed");
+        if (pieces.IsMalformed || bytes > input.Length) throw new PropertyViolationException("a frame was accepted but its pieces cannot be parsed");
         return 0;
     }
 

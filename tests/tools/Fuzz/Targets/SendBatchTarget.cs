@@ -12,7 +12,7 @@ internal sealed class SendBatchTarget : Target
 {
     public override string Name => "daemon/send-batch";
 
-    public override IReadOnlyList<string> Reasons { get; } = ["taken by hand", "taken by the generated reader", "refused"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["taken by hand", "taken by the generated reader", "refused"];
 
     // The hand-written parser copies the payloads into one pooled block. The generated reader, which runs for comparison, allocates an object per payload.
     public override long AllocationMax(int length) => (200L * length) + (16 * 1024);
@@ -25,23 +25,23 @@ internal sealed class SendBatchTarget : Target
         send.Payloads.Add(ByteString.CopyFromUtf8("one"));
         send.Payloads.Add(ByteString.Empty);
         send.Payloads.Add(ByteString.CopyFrom(new byte[200]));
-        yield return Of("three", 0, new GroupRequest { Send = send });
-        yield return Of("three-in-pieces", 1, new GroupRequest { Send = send });
-        yield return Of("none", 0, new GroupRequest { Send = new SendToGroup { Handle = 300 } });
-        yield return Of("no-send", 0, new GroupRequest { Credit = new Credit() });
+        yield return CreateSeed("three", 0, new GroupRequest { Send = send });
+        yield return CreateSeed("three-in-pieces", 1, new GroupRequest { Send = send });
+        yield return CreateSeed("none", 0, new GroupRequest { Send = new SendToGroup { Handle = 300 } });
+        yield return CreateSeed("no-send", 0, new GroupRequest { Credit = new Credit() });
         yield return new Seed("twice", [0, .. new GroupRequest { Send = send }.ToByteArray(), .. new GroupRequest { Send = send }.ToByteArray()]);
-        yield return new Seed("later-field", [0, .. Request([8, 7, 0x7a, 1, 9])]);
-        yield return new Seed("handle-as-bytes", [0, .. Request([0x0a, 1, 9])]);
-        yield return new Seed("handle-of-64-bits", [0, .. Request([8, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1])]);
-        yield return new Seed("unknown-level", [0, .. Request([8, 7, 0x18, 9])]);
-        yield return new Seed("cut", [0, .. Request([8])]);
+        yield return new Seed("later-field", [0, .. WrapSendRequest([8, 7, 0x7a, 1, 9])]);
+        yield return new Seed("handle-as-bytes", [0, .. WrapSendRequest([0x0a, 1, 9])]);
+        yield return new Seed("handle-of-64-bits", [0, .. WrapSendRequest([8, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1])]);
+        yield return new Seed("unknown-level", [0, .. WrapSendRequest([8, 7, 0x18, 9])]);
+        yield return new Seed("cut", [0, .. WrapSendRequest([8])]);
     }
 
     public override int Run(ReadOnlySpan<byte> input)
     {
         if (input.IsEmpty) return 1;
         var bytes = input[1..].ToArray();
-        var request = (input[0] & 1) == 0 || bytes.Length < 2 ? new ReadOnlySequence<byte>(bytes) : Pieces(bytes);
+        var request = (input[0] & 1) == 0 || bytes.Length < 2 ? new ReadOnlySequence<byte>(bytes) : SplitIntoSegments(bytes);
         SessionRequest session;
         try
         {
@@ -55,36 +55,36 @@ internal sealed class SendBatchTarget : Target
         if (session.Send is not { } batch) return 1;
         using (batch)
         {
-            if (Protobuf.Read(GroupRequest.Parser, bytes) is not { RequestCase: GroupRequest.RequestOneofCase.Send, Send: var send }) throw new BrokenPromiseException("the hand-written parser accepted an input that is not a send request");
-            if (send.Handle != batch.Handle || send.WithoutReceipts != batch.WithoutReceipts || (send.Level == DeliveryLevel.Safe) != (batch.Level == Level.Safe)) throw new BrokenPromiseException("the two parsers returned different request fields");
+            if (Protobuf.Read(GroupRequest.Parser, bytes) is not { RequestCase: GroupRequest.RequestOneofCase.Send, Send: var send }) throw new PropertyViolationException("the hand-written parser accepted an input that is not a send request");
+            if (send.Handle != batch.Handle || send.WithoutReceipts != batch.WithoutReceipts || (send.Level == DeliveryLevel.Safe) != (batch.Level == Level.Safe)) throw new PropertyViolationException("the two parsers returned different request fields");
             foreach (var payload in send.Payloads)
             {
-                if (!batch.TryReadNextPayload(out var taken) || !taken.Span.SequenceEqual(payload.Span)) throw new BrokenPromiseException("the two parsers returned different payloads");
+                if (!batch.TryReadNextPayload(out var parsedPayload) || !parsedPayload.Span.SequenceEqual(payload.Span)) throw new PropertyViolationException("the two parsers returned different payloads");
             }
 
-            return batch.TryReadNextPayload(out _) ? throw new BrokenPromiseException("the hand-written parser returned an extra payload") : 0;
+            return batch.TryReadNextPayload(out _) ? throw new PropertyViolationException("the hand-written parser returned an extra payload") : 0;
         }
     }
 
-    private static byte[] Request(byte[] send) => [(GroupRequest.SendFieldNumber << 3) | 2, (byte)send.Length, .. send];
+    private static byte[] WrapSendRequest(byte[] send) => [(GroupRequest.SendFieldNumber << 3) | 2, (byte)send.Length, .. send];
 
-    private static Seed Of(string name, byte selector, GroupRequest request) => new(name, [selector, .. request.ToByteArray()]);
+    private static Seed CreateSeed(string name, byte selector, GroupRequest request) => new(name, [selector, .. request.ToByteArray()]);
 
     /// <summary>Splits the bytes into a sequence of three segments.</summary>
-    private static ReadOnlySequence<byte> Pieces(byte[] bytes)
+    private static ReadOnlySequence<byte> SplitIntoSegments(byte[] bytes)
     {
-        var first = new Piece(bytes.AsMemory(0, 1), 0);
-        var last = first.Then(bytes.AsMemory(1, (bytes.Length - 1) / 2)).Then(bytes.AsMemory(1 + ((bytes.Length - 1) / 2)));
+        var first = new Segment(bytes.AsMemory(0, 1), 0);
+        var last = first.Append(bytes.AsMemory(1, (bytes.Length - 1) / 2)).Append(bytes.AsMemory(1 + ((bytes.Length - 1) / 2)));
         return new ReadOnlySequence<byte>(first, 0, last, last.Memory.Length);
     }
 
-    private sealed class Piece : ReadOnlySequenceSegment<byte>
+    private sealed class Segment : ReadOnlySequenceSegment<byte>
     {
-        public Piece(ReadOnlyMemory<byte> memory, long at) => (Memory, RunningIndex) = (memory, at);
+        public Segment(ReadOnlyMemory<byte> memory, long at) => (Memory, RunningIndex) = (memory, at);
 
-        public Piece Then(ReadOnlyMemory<byte> memory)
+        public Segment Append(ReadOnlyMemory<byte> memory)
         {
-            var next = new Piece(memory, RunningIndex + Memory.Length);
+            var next = new Segment(memory, RunningIndex + Memory.Length);
             Next = next;
             return next;
         }

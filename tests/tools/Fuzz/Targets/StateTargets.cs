@@ -24,14 +24,14 @@ internal static class Records
         [new VotingConfiguration(6, [], [], 5, []), new VotingConfiguration(8, [new Voter(new NodeId(2), 1)], [], 0, [new NodeId(2)])], 12);
 
     /// <summary>Checks that a record round-trips. The original input is not compared, because a record from an older version is written with additional fields.</summary>
-    public static bool ReadsAsWritten(QuorumRecord record)
+    public static bool RoundTrips(QuorumRecord record)
     {
         var bytes = record.Encode();
         return QuorumRecord.Decode(bytes) is { } again && again.Encode().AsSpan().SequenceEqual(bytes);
     }
 
     /// <summary>Recomputes the checksum at the end of a state file.</summary>
-    public static void Sum(Span<byte> file)
+    public static void FixChecksum(Span<byte> file)
     {
         if (file.Length >= SHA256.HashSizeInBytes) SHA256.HashData(file[..^SHA256.HashSizeInBytes], file[^SHA256.HashSizeInBytes..]);
     }
@@ -44,7 +44,7 @@ internal sealed class ReservationTarget : Target
 
     public override string Name => "state/reservation";
 
-    public override IReadOnlyList<string> Reasons { get; } = ["read", "wrong length", "another file", "wrong sum"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["read", "wrong length", "another file", "wrong sum"];
 
     public override int LengthMax => 128;
 
@@ -54,12 +54,12 @@ internal sealed class ReservationTarget : Target
         yield return new Seed("late", StateDirectory.ReservationFile.Encode(ulong.MaxValue, new Reservation(ulong.MaxValue / 2)));
     }
 
-    public override void Repair(Span<byte> input) => Records.Sum(input);
+    public override void Repair(Span<byte> input) => Records.FixChecksum(input);
 
     public override int Run(ReadOnlySpan<byte> input)
     {
         if (StateDirectory.ReservationFile.TryDecode(input, out var generation, out var reservation))
-            return input.SequenceEqual(StateDirectory.ReservationFile.Encode(generation, reservation)) ? 0 : throw new BrokenPromiseException("a reservation was accepted but does not round-trip");
+            return input.SequenceEqual(StateDirectory.ReservationFile.Encode(generation, reservation)) ? 0 : throw new PropertyViolationException("a reservation was accepted but does not round-trip");
         if (input.Length != Bytes) return 1;
         return input.StartsWith("MBRRING1"u8) ? 3 : 2;
     }
@@ -72,7 +72,7 @@ internal sealed class QuorumFileTarget : Target
 
     public override long AllocationMax(int length) => Records.AllocationMax(length);
 
-    public override IReadOnlyList<string> Reasons { get; } = ["read", "too short", "another file", "wrong sum", "no record inside"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["read", "too short", "another file", "wrong sum", "no record inside"];
 
     public override IEnumerable<Seed> Seeds()
     {
@@ -80,12 +80,12 @@ internal sealed class QuorumFileTarget : Target
         yield return new Seed("wide", StateDirectory.QuorumFile.Encode(8, Records.Wide));
     }
 
-    public override void Repair(Span<byte> input) => Records.Sum(input);
+    public override void Repair(Span<byte> input) => Records.FixChecksum(input);
 
     public override int Run(ReadOnlySpan<byte> input)
     {
         if (StateDirectory.QuorumFile.TryDecode(input, out var generation, out var record))
-            return Records.ReadsAsWritten(record) ? 0 : throw new BrokenPromiseException($"a quorum record of generation {generation} was accepted but does not round-trip");
+            return Records.RoundTrips(record) ? 0 : throw new PropertyViolationException($"a quorum record of generation {generation} was accepted but does not round-trip");
         if (input.Length < 48) return 1;
         if (!input.StartsWith("MBRQUOR1"u8)) return 2;
         Span<byte> sum = stackalloc byte[SHA256.HashSizeInBytes];
@@ -101,7 +101,7 @@ internal sealed class QuorumRecordTarget : Target
 
     public override long AllocationMax(int length) => Records.AllocationMax(length);
 
-    public override IReadOnlyList<string> Reasons { get; } = ["read", "refused"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["read", "refused"];
 
     public override IEnumerable<Seed> Seeds()
     {
@@ -113,21 +113,21 @@ internal sealed class QuorumRecordTarget : Target
     public override int Run(ReadOnlySpan<byte> input)
     {
         if (QuorumRecord.Decode(input) is not { } record) return 1;
-        return Records.ReadsAsWritten(record) ? 0 : throw new BrokenPromiseException("a quorum record was accepted but does not round-trip");
+        return Records.RoundTrips(record) ? 0 : throw new PropertyViolationException("a quorum record was accepted but does not round-trip");
     }
 }
 
 /// <summary>Fuzzes the cluster key file.</summary>
 internal sealed class KeyFileTarget : Target
 {
-    private static readonly string[] Beginnings =
+    private static readonly string[] ErrorPrefixes =
     [
         "the line has", "the first field is not a key id", "the second field of key", "the secret of key", "key id", "key ", "the key file has",
     ];
 
     public override string Name => "files/keys";
 
-    public override IReadOnlyList<string> Reasons { get; } =
+    public override IReadOnlyList<string> Outcomes { get; } =
         ["keys", "words", "key id", "state", "no secret", "id twice", "secret twice", "not one active", "secret that nobody drew"];
 
     public override bool IsText => true;
@@ -135,40 +135,40 @@ internal sealed class KeyFileTarget : Target
     // Each error allocates a message for the operator. At most 100 errors are kept (ConfigurationErrorList.Max).
     public override long AllocationMax(int length) => (4L * length) + (100 * 1024);
 
-    public override IReadOnlyList<byte[]> Words { get; } = [.. new[] { "active", "accepted", "1", "255", "256", "0", "#", "\n", "  ", "\t", "=" }.Select(word => System.Text.Encoding.ASCII.GetBytes(word))];
+    public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[] { "active", "accepted", "1", "255", "256", "0", "#", "\n", "  ", "\t", "=" }.Select(word => System.Text.Encoding.ASCII.GetBytes(word))];
 
     public override IEnumerable<Seed> Seeds()
     {
         var (first, second) = (Secret(1), Secret(2));
-        yield return Text("one", $"1 active {first}\n");
-        yield return Text("two", $"# keys\n1 accepted {first}\n2 active {second}\n");
-        yield return Text("none-active", $"1 accepted {first}\n2 accepted {second}\n");
-        yield return Text("two-active", $"1 active {first}\n2 active {second}\n");
-        yield return Text("id-twice", $"1 active {first}\n1 accepted {second}\n");
-        yield return Text("secret-twice", $"1 active {first}\n2 accepted {first}\n");
-        yield return Text("id-0", $"0 active {first}\n");
-        yield return Text("id-256", $"256 active {first}\n");
-        yield return Text("another-state", $"1 retired {first}\n");
-        yield return Text("two-words", $"1 {first}\n");
-        yield return Text("four-words", $"1 active {first} more\n");
-        yield return Text("short-secret", "1 active aGVsbG8=\n");
-        yield return Text("weak-secret", $"1 active {Convert.ToBase64String(new byte[32])}\n");
-        yield return Text("printable-secret", $"1 active {Convert.ToBase64String(System.Text.Encoding.ASCII.GetBytes("correct horse battery staple 123"))}\n");
-        yield return Text("windows", $"1 active {first}\r\n\r\n");
+        yield return TextSeed("one", $"1 active {first}\n");
+        yield return TextSeed("two", $"# keys\n1 accepted {first}\n2 active {second}\n");
+        yield return TextSeed("none-active", $"1 accepted {first}\n2 accepted {second}\n");
+        yield return TextSeed("two-active", $"1 active {first}\n2 active {second}\n");
+        yield return TextSeed("id-twice", $"1 active {first}\n1 accepted {second}\n");
+        yield return TextSeed("secret-twice", $"1 active {first}\n2 accepted {first}\n");
+        yield return TextSeed("id-0", $"0 active {first}\n");
+        yield return TextSeed("id-256", $"256 active {first}\n");
+        yield return TextSeed("another-state", $"1 retired {first}\n");
+        yield return TextSeed("two-words", $"1 {first}\n");
+        yield return TextSeed("four-words", $"1 active {first} more\n");
+        yield return TextSeed("short-secret", "1 active aGVsbG8=\n");
+        yield return TextSeed("weak-secret", $"1 active {Convert.ToBase64String(new byte[32])}\n");
+        yield return TextSeed("printable-secret", $"1 active {Convert.ToBase64String(System.Text.Encoding.ASCII.GetBytes("correct horse battery staple 123"))}\n");
+        yield return TextSeed("windows", $"1 active {first}\r\n\r\n");
     }
 
     public override int Run(ReadOnlySpan<byte> input)
     {
-        var mistakes = new ConfigurationErrorList("cluster.key");
-        var keys = KeyFile.Parse("cluster.key", input, mistakes);
-        if (mistakes.IsEmpty) return keys.Count(key => key.Active) == 1 ? 0 : throw new BrokenPromiseException("a key file was accepted without exactly one active key");
-        if (keys.Count != 0) throw new BrokenPromiseException("the parser returned both keys and errors");
-        var text = mistakes.Errors[0].Text;
+        var errors = new ConfigurationErrorList("cluster.key");
+        var keys = KeyFile.Parse("cluster.key", input, errors);
+        if (errors.IsEmpty) return keys.Count(key => key.Active) == 1 ? 0 : throw new PropertyViolationException("a key file was accepted without exactly one active key");
+        if (keys.Count != 0) throw new PropertyViolationException("the parser returned both keys and errors");
+        var text = errors.Errors[0].Text;
         if (text.Contains("is not random", StringComparison.Ordinal)) return 8;
-        return 1 + Array.FindIndex(Beginnings, beginning => text.StartsWith(beginning, StringComparison.Ordinal));
+        return 1 + Array.FindIndex(ErrorPrefixes, prefix => text.StartsWith(prefix, StringComparison.Ordinal));
     }
 
     private static string Secret(byte start) => Convert.ToBase64String(SHA256.HashData([start]));
 
-    private static Seed Text(string name, string text) => new(name, System.Text.Encoding.UTF8.GetBytes(text));
+    private static Seed TextSeed(string name, string text) => new(name, System.Text.Encoding.UTF8.GetBytes(text));
 }

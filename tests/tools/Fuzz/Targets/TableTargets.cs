@@ -7,7 +7,7 @@ namespace Membership.Fuzz.Targets;
 /// <summary>Base class for fuzzing the input of a replicated table. The first byte selects the protocol version.</summary>
 internal abstract class TableTarget : Target
 {
-    public override IReadOnlyList<string> Reasons { get; } = ["read", "refused"];
+    public override IReadOnlyList<string> Outcomes { get; } = ["read", "refused"];
 
     // Each execution builds its own tables, and every operation creates a new snapshot of the state.
     public override long AllocationMax(int length) => (20_000L * length) + (512 * 1024);
@@ -23,7 +23,7 @@ internal abstract class TableTarget : Target
 
     public override int Run(ReadOnlySpan<byte> input) => !input.IsEmpty && Read(input[0], input[1..]) ? 0 : 1;
 
-    protected static uint VersionOf(byte selector) => selector % 128u % (ProtocolVersions.Newest + 1);
+    protected static uint SelectProtocolVersion(byte selector) => selector % 128u % (ProtocolVersions.Newest + 1);
 
     /// <summary>Passes the bytes to the table. Returns false if the product rejects them.</summary>
     protected abstract bool Read(byte selector, ReadOnlySpan<byte> bytes);
@@ -37,12 +37,12 @@ internal abstract class OperationTarget : TableTarget
     /// <summary>One encoded operation of each kind.</summary>
     protected abstract IEnumerable<byte[]> Examples { get; }
 
-    public override IReadOnlyList<byte[]> Words => [.. Examples.Select(Framed)];
+    public override IReadOnlyList<byte[]> DictionaryTokens => [.. Examples.Select(AddHeader)];
 
     public override IEnumerable<Seed> Seeds() =>
-        from rules in Versions
+        from protocolVersion in Versions
         from count in new[] { 2, 8, Examples.Count() }
-        select new Seed($"version-{rules}-first-{count}", [(byte)rules, .. Examples.Take(count).SelectMany(Framed)]);
+        select new Seed($"version-{protocolVersion}-first-{count}", [(byte)protocolVersion, .. Examples.Take(count).SelectMany(AddHeader)]);
 
     protected override bool Read(byte selector, ReadOnlySpan<byte> bytes)
     {
@@ -53,17 +53,17 @@ internal abstract class OperationTarget : TableTarget
             bytes = rest[Math.Min(length, rest.Length)..];
         }
 
-        var understood = operations.Select(operation => Reencode(operation.Bytes)).OfType<byte[]>().ToList();
-        if (!understood.TrueForAll(once => Reencode(once)?.SequenceEqual(once) == true)) throw new BrokenPromiseException("an accepted operation does not round-trip");
-        Apply(VersionOf(selector), operations);
-        return understood.Count == operations.Count;
+        var accepted = operations.Select(operation => Reencode(operation.Bytes)).OfType<byte[]>().ToList();
+        if (!accepted.TrueForAll(once => Reencode(once)?.SequenceEqual(once) == true)) throw new PropertyViolationException("an accepted operation does not round-trip");
+        Apply(SelectProtocolVersion(selector), operations);
+        return accepted.Count == operations.Count;
     }
 
     /// <summary>Parses an operation and serializes it again. Returns null if the operation is rejected.</summary>
     protected abstract byte[]? Reencode(byte[] operation);
 
     /// <summary>Applies all operations to a new table, including those that the parser rejects.</summary>
-    protected abstract void Apply(uint rules, List<(NodeId Sender, byte[] Bytes)> operations);
+    protected abstract void Apply(uint protocolVersion, List<(NodeId Sender, byte[] Bytes)> operations);
 
-    private static byte[] Framed(byte[] operation) => [1, checked((byte)operation.Length), .. operation];
+    private static byte[] AddHeader(byte[] operation) => [1, checked((byte)operation.Length), .. operation];
 }

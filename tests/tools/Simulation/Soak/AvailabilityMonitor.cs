@@ -11,22 +11,22 @@ internal sealed class AvailabilityMonitor(World world, SoakSettings settings)
     private const long Minute = 60_000_000_000;
 
     private readonly long _firstDisruption =
-        settings.Faults.Where(static fault => fault.Disrupts).Min(static fault => (long?)fault.At) ?? long.MaxValue;
+        settings.Faults.Where(static fault => fault.IsDisruptive).Min(static fault => (long?)fault.At) ?? long.MaxValue;
     private readonly bool _isMajorityHealthy = IsMajorityHealthy(settings);
-    private int? _calmViews;
+    private int? _viewCountWhenFormed;
     private long _lastServed;
 
     /// <summary>Checks availability. Called at short intervals while the faults last.</summary>
     public void Check()
     {
-        var isServed = world.Hosts.Any(static host => host.Works(SoakSettings.Address));
+        var isServed = world.Hosts.Any(static host => host.ServesResource(SoakSettings.Address));
         if (isServed) _lastServed = world.Now;
         if (world.Now < _firstDisruption) CheckUndisturbed();
 
         // The limit is generous, because hold-down excludes a flapping node for a minute and a fencing operation may have to time out.
-        var limit = (5 * Minute) + (3 * settings.ViewChange) + (long)(3 * (settings.World.Power?.OffWithin.TotalNanoseconds ?? 0));
-        if (_isMajorityHealthy && _calmViews is not null && world.Now - _lastServed > limit)
-            throw new PromiseBrokenException("I52",
+        var limit = (5 * Minute) + (3 * settings.ViewChangeTimeMax) + (long)(3 * (settings.World.Power?.PowerOffTimeout.TotalNanoseconds ?? 0));
+        if (_isMajorityHealthy && _viewCountWhenFormed is not null && world.Now - _lastServed > limit)
+            throw new InvariantViolationException("I52",
                 $"{SoakSettings.Address} has not run for {limit / Minute} minutes, though a majority of the nodes is healthy");
     }
 
@@ -35,23 +35,23 @@ internal sealed class AvailabilityMonitor(World world, SoakSettings settings)
     /// </summary>
     private void CheckUndisturbed()
     {
-        var isWhole = world.Hosts.All(host => host.View?.Members.Count == world.Hosts.Count && host.Node is { Resources.IsClear: true });
-        if (_calmViews is null && isWhole && world.Now > settings.ViewChange && Runs(SoakSettings.Address) && Runs(SoakSettings.Database))
-            _calmViews = world.History.RegularViews;
-        if (_calmViews is not { } views) return;
+        var isFullyFormed = world.Hosts.All(host => host.View?.Members.Count == world.Hosts.Count && host.Node is { Resources.IsClear: true });
+        if (_viewCountWhenFormed is null && isFullyFormed && world.Now > settings.ViewChangeTimeMax && IsRunning(SoakSettings.Address) && IsRunning(SoakSettings.Database))
+            _viewCountWhenFormed = world.History.RegularViews;
+        if (_viewCountWhenFormed is not { } views) return;
         if (world.History.RegularViews != views)
-            throw new PromiseBrokenException("I15", "the view changed although no injected fault explains it");
-        if (!Runs(SoakSettings.Address) || !Runs(SoakSettings.Database))
-            throw new PromiseBrokenException("I52", "a healthy resource stopped although no injected fault explains it");
+            throw new InvariantViolationException("I15", "the view changed although no injected fault explains it");
+        if (!IsRunning(SoakSettings.Address) || !IsRunning(SoakSettings.Database))
+            throw new InvariantViolationException("I52", "a healthy resource stopped although no injected fault explains it");
     }
 
-    private bool Runs(string resource) => world.Hosts.Any(host => host.Works(resource));
+    private bool IsRunning(string resource) => world.Hosts.Any(host => host.ServesResource(resource));
 
     /// <summary>Returns whether the nodes unaffected by disruptive faults have more than half of the votes.</summary>
     private static bool IsMajorityHealthy(SoakSettings settings)
     {
         var nodes = settings.World.Nodes;
-        var hit = settings.Faults.Where(static fault => fault.Disrupts).SelectMany(fault => fault.Kind switch
+        var affected = settings.Faults.Where(static fault => fault.IsDisruptive).SelectMany(fault => fault.Kind switch
         {
             LastingFaultKind.StopFails => Enumerable.Range(0, nodes),
             LastingFaultKind.LossyNetwork => [],
@@ -60,7 +60,7 @@ internal sealed class AvailabilityMonitor(World world, SoakSettings settings)
             LastingFaultKind.OneWayCut => [fault.Node, (fault.Node + 1) % nodes],
             _ => [fault.Node],
         }).ToHashSet();
-        return 2 * Votes(settings.Quorum.Voters.Where((_, position) => !hit.Contains(position))) > Votes(settings.Quorum.Voters);
+        return 2 * Votes(settings.Quorum.Voters.Where((_, position) => !affected.Contains(position))) > Votes(settings.Quorum.Voters);
 
         static long Votes(IEnumerable<Voter> voters) => voters.Sum(static voter => (long)voter.Votes);
     }

@@ -8,14 +8,14 @@ namespace Membership.Simulation.Soak;
 internal sealed class FaultInjector(World world, SoakSettings settings, VirtualWitness? witness, SeededRandom random)
 {
     private const long RestartDelay = 1_000_000_000;
-    private const double Loss = 0.02;
+    private const double LossRate = 0.02;
 
     private bool _isRepaired;
 
     /// <summary>Schedules all faults.</summary>
     public void Schedule()
     {
-        foreach (var fault in settings.Faults) world.At(fault.At, () => Begin(fault, world.Hosts[fault.Node]));
+        foreach (var fault in settings.Faults) world.ScheduleAt(fault.At, () => InjectFault(fault, world.Hosts[fault.Node]));
     }
 
     /// <summary>
@@ -25,8 +25,8 @@ internal sealed class FaultInjector(World world, SoakSettings settings, VirtualW
     {
         _isRepaired = true;
         world.Network.HealAll();
-        world.CalmPower();
-        witness?.ReachAll();
+        world.EndFencingFaults();
+        witness?.RestoreAllConnectivity();
         foreach (var host in world.Hosts)
         {
             host.DiskFails = false;
@@ -37,41 +37,41 @@ internal sealed class FaultInjector(World world, SoakSettings settings, VirtualW
         }
     }
 
-    private void Begin(LastingFault fault, Host host)
+    private void InjectFault(LastingFault fault, Host host)
     {
         world.Trace(host, $"---- {fault}");
         switch (fault.Kind)
         {
             case LastingFaultKind.FailsEverywhere:
-                Break(SoakSettings.Broken, 0, new(fault.Period, random.Chance(0.6), NeverStops: false));
+                BreakResource(SoakSettings.Broken, 0, new(fault.Period, random.Chance(0.6), NeverStops: false));
                 break;
             case LastingFaultKind.FailsOnSomeNodes:
-                Break(SoakSettings.Picky, fault.Node, new(fault.Period, RunsFirst: true, NeverStops: false));
+                BreakResource(SoakSettings.FailsOnSomeNodes, fault.Node, new(fault.Period, RunsFirst: true, NeverStops: false));
                 break;
-            case LastingFaultKind.StopFails: Break(SoakSettings.Mount, 0, new(fault.Period, RunsFirst: true, NeverStops: true)); break;
+            case LastingFaultKind.StopFails: BreakResource(SoakSettings.Mount, 0, new(fault.Period, RunsFirst: true, NeverStops: true)); break;
             case LastingFaultKind.FlappingProbe:
                 Alternate(fault.Period, fault.Period, fails => host.FailProbes(fails ? [SoakSettings.Probe] : []));
                 break;
-            case LastingFaultKind.DeadFenceDevice: host.LoseDevices(long.MaxValue / 2); break;
-            case LastingFaultKind.DeadLink: Cut((from, to, link) => link == 0 && (from == fault.Node || to == fault.Node), 1); break;
-            case LastingFaultKind.UnreachableWitness: witness?.Reach(fault.Node, false); break;
+            case LastingFaultKind.DeadFenceDevice: host.DisableFenceDevices(long.MaxValue / 2); break;
+            case LastingFaultKind.DeadLink: ChangeConnectivity((from, to, link) => link == 0 && (from == fault.Node || to == fault.Node), 1); break;
+            case LastingFaultKind.UnreachableWitness: witness?.SetReachable(fault.Node, false); break;
             case LastingFaultKind.NodeDown: host.LosePower(); break;
-            case LastingFaultKind.Partition: Cut((from, to, _) => (from <= fault.Node) != (to <= fault.Node), 1); break;
-            case LastingFaultKind.OneWayCut: Cut((from, to, _) => from == fault.Node && to == (from + 1) % world.Hosts.Count, 1); break;
+            case LastingFaultKind.Partition: ChangeConnectivity((from, to, _) => (from <= fault.Node) != (to <= fault.Node), 1); break;
+            case LastingFaultKind.OneWayCut: ChangeConnectivity((from, to, _) => from == fault.Node && to == (from + 1) % world.Hosts.Count, 1); break;
             case LastingFaultKind.FailingDisk: host.DiskFails = true; break;
-            case LastingFaultKind.LossyNetwork: world.Network.ExtraLoss = Loss; break;
+            case LastingFaultKind.LossyNetwork: world.Network.ExtraLoss = LossRate; break;
             case LastingFaultKind.FlappingNode:
                 Alternate(fault.Period, fault.Period, isCut =>
-                    Cut((from, to, _) => from == fault.Node || to == fault.Node, isCut ? 1 : -1));
+                    ChangeConnectivity((from, to, _) => from == fault.Node || to == fault.Node, isCut ? 1 : -1));
                 break;
             case LastingFaultKind.CrashLoop: CrashRepeatedly(host, fault.Period); break;
             default: throw new UnreachableException($"no such fault: {fault.Kind}");
         }
     }
 
-    private void Break(string resource, int firstNode, ProgramDefect defect)
+    private void BreakResource(string resource, int firstNode, ProgramDefect defect)
     {
-        foreach (var host in world.Hosts.Skip(firstNode)) host.Keeper.Break(resource, defect);
+        foreach (var host in world.Hosts.Skip(firstNode)) host.Keeper.InjectDefect(resource, defect);
     }
 
     private void CrashRepeatedly(Host host, long period)
@@ -89,20 +89,20 @@ internal sealed class FaultInjector(World world, SoakSettings settings, VirtualW
     }
 
     /// <summary>Turns a fault on and off alternately until the faults are repaired.</summary>
-    private void Alternate(long onFor, long offFor, Action<bool> turn, bool isOn = true)
+    private void Alternate(long onFor, long offFor, Action<bool> setFault, bool isOn = true)
     {
         if (_isRepaired) return;
-        turn(isOn);
-        world.At(world.Now + (isOn ? onFor : offFor), () => Alternate(onFor, offFor, turn, !isOn));
+        setFault(isOn);
+        world.ScheduleAt(world.Now + (isOn ? onFor : offFor), () => Alternate(onFor, offFor, setFault, !isOn));
     }
 
-    private void Cut(Func<int, int, int, bool> isHit, int change)
+    private void ChangeConnectivity(Func<int, int, int, bool> isAffected, int change)
     {
         var nodes = Enumerable.Range(0, world.Hosts.Count).ToList();
         var paths = from sender in nodes
                     from receiver in nodes
                     from link in Enumerable.Range(0, settings.World.Links)
-                    where sender != receiver && isHit(sender, receiver, link)
+                    where sender != receiver && isAffected(sender, receiver, link)
                     select (sender, receiver, link);
         foreach (var (sender, receiver, link) in paths) world.Network.Cut(sender, receiver, link, change);
     }

@@ -10,14 +10,14 @@ namespace Membership.Simulation.Soak;
 internal sealed class GrowthMonitor
 {
     /// <summary>A collection counts as a leak if it grew at this many consecutive checks and has at least <see cref="SuspiciousCount"/> items.</summary>
-    private const int RisesMax = 7;
+    private const int ConsecutiveIncreasesMax = 7;
 
     private const int SuspiciousCount = 50;
 
     /// <summary>
     /// Fields that are exempt because they have their own limit, which takes days to reach: 2 MiB of decisions, 256 ended sessions and one window of frames.
     /// </summary>
-    private static readonly string[] Exempt = ["DecisionLog._views", "LinkLayer._endedSessions", "FramePool._free"];
+    private static readonly string[] ExemptFields = ["DecisionLog._views", "LinkLayer._endedSessions", "FramePool._free"];
 
     private Dictionary<(int Node, int Generation, string Field), (int Count, int Rises)> _sizes = [];
 
@@ -41,8 +41,8 @@ internal sealed class GrowthMonitor
             {
                 var before = _sizes.GetValueOrDefault((position, generation, field));
                 var rises = count > before.Count ? before.Rises + 1 : 0;
-                if (rises >= RisesMax && count >= SuspiciousCount)
-                    throw new PromiseBrokenException("growth",
+                if (rises >= ConsecutiveIncreasesMax && count >= SuspiciousCount)
+                    throw new InvariantViolationException("growth",
                         $"{field} of node {position + 1} has grown at {rises} checks in a row, to {count} items");
                 sizes[(position, generation, field)] = (count, rises);
             }
@@ -60,21 +60,21 @@ internal sealed class GrowthMonitor
         while (pending.TryPop(out var next))
         {
             var type = next.Value.GetType();
-            if (type.IsPrimitive || next.Value is string or Delegate or Host or World || Exempt.Contains(next.Field)
+            if (type.IsPrimitive || next.Value is string or Delegate or Host or World || ExemptFields.Contains(next.Field)
                 || !seen.Add(next.Value)) continue;
-            if (next.Value is IEnumerable items && !IsOurs(type))
+            if (next.Value is IEnumerable items && !IsProjectType(type))
             {
                 if (type.IsArray && type.GetElementType() is { IsValueType: true }) continue;   // buffers and tables of a fixed size
                 var all = items.Cast<object?>().OfType<object>().ToList();
                 counts[next.Field] = counts.GetValueOrDefault(next.Field) + all.Count;
                 foreach (var item in all) pending.Push((item, $"{next.Field}[]"));
             }
-            else if (IsOurs(type) || type.IsValueType)
+            else if (IsProjectType(type) || type.IsValueType)
             {
                 foreach (var field in Fields(type))
                 {
                     if (field.GetValue(next.Value) is { } value)
-                        pending.Push((value, IsOurs(type) ? $"{type.Name}.{field.Name}" : next.Field));
+                        pending.Push((value, IsProjectType(type) ? $"{type.Name}.{field.Name}" : next.Field));
                 }
             }
         }
@@ -82,7 +82,7 @@ internal sealed class GrowthMonitor
         return counts;
     }
 
-    private static bool IsOurs(Type type) => !type.IsArray && type.Namespace?.StartsWith("Membership.", StringComparison.Ordinal) == true;
+    private static bool IsProjectType(Type type) => !type.IsArray && type.Namespace?.StartsWith("Membership.", StringComparison.Ordinal) == true;
 
     private static IEnumerable<FieldInfo> Fields(Type? type) => type is null
         ? []

@@ -66,22 +66,22 @@ internal sealed record LastingFault(LastingFaultKind Kind, long At, int Node, lo
     private const double ViewCost = 2500;
 
     /// <summary>Whether this fault may cause view changes or prevent healthy resources from running.</summary>
-    public bool Disrupts => Kind >= LastingFaultKind.NodeDown;
+    public bool IsDisruptive => Kind >= LastingFaultKind.NodeDown;
 
     /// <summary>
     /// Generates the faults of a run: a resource that fails on every node, and up to four more faults. All start in the first fifth of the run.
     /// </summary>
-    public static IReadOnlyList<LastingFault> Draw(WorldOptions world, TimeSpan duration, long budget, SeededRandom random)
+    public static IReadOnlyList<LastingFault> Generate(WorldOptions world, TimeSpan duration, long budget, SeededRandom random)
     {
         var possible = Enum.GetValues<LastingFaultKind>().Skip(1).Where(kind => IsPossible(kind, world)).ToList();
         var kinds = Enumerable.Range(0, (int)random.Between(1, 4)).Select(_ => possible[random.Next(possible.Count)]);
         var victim = random.Next(world.Nodes);   // most faults hit one node, so that the others keep quorum
-        var share = duration.TotalNanoseconds * world.Nodes / budget;
+        var periodPerEvent = duration.TotalNanoseconds * world.Nodes / budget;
         return [.. kinds.Prepend(LastingFaultKind.FailsEverywhere).Distinct().Select(kind => new LastingFault(
             kind,
             (long)(duration.TotalNanoseconds * random.LogBetween(0.05, 0.2)),
             kind == LastingFaultKind.Partition ? random.Next(world.Nodes - 1) : random.Chance(0.8) ? victim : random.Next(world.Nodes),
-            (long)DrawPeriod(kind, world, share, random)))];
+            (long)PickPeriod(kind, world, periodPerEvent, random)))];
     }
 
     /// <inheritdoc/>
@@ -99,8 +99,8 @@ internal sealed record LastingFault(LastingFaultKind Kind, long At, int Node, lo
         _ => true,
     };
 
-    /// <param name="share">The shortest period that fits the budget for a fault that costs one event per node.</param>
-    private static double DrawPeriod(LastingFaultKind kind, WorldOptions world, double share, SeededRandom random)
+    /// <param name="periodPerEvent">The shortest period that fits the budget for a fault that costs one event per node.</param>
+    private static double PickPeriod(LastingFaultKind kind, WorldOptions world, double periodPerEvent, SeededRandom random)
     {
         var linkDown = world.LinkDown.TotalNanoseconds;
         var tries = world.Nodes * (world.Resources.Single(static spec => spec.Name == SoakSettings.Broken).Restarts + 1);
@@ -108,11 +108,11 @@ internal sealed record LastingFault(LastingFaultKind Kind, long At, int Node, lo
         {
             // The cost is spread over one round of start attempts and the one-minute pause that follows it.
             LastingFaultKind.FailsEverywhere =>
-                Math.Max(random.LogBetween(0.05, 10) * Second, (FailureCost * share) - (60 * Second / tries)),
+                Math.Max(random.LogBetween(0.05, 10) * Second, (FailureCost * periodPerEvent) - (60 * Second / tries)),
             LastingFaultKind.FailsOnSomeNodes or LastingFaultKind.FlappingProbe =>
-                Math.Max(random.LogBetween(2, 900) * Second, FailureCost * share),
-            LastingFaultKind.FlappingNode => Math.Max(random.LogBetween(linkDown, (2 * linkDown) + (100 * Second)), ViewCost * share),
-            LastingFaultKind.CrashLoop => Math.Max(random.LogBetween(5, 1800) * Second, 4 * ViewCost * share),
+                Math.Max(random.LogBetween(2, 900) * Second, FailureCost * periodPerEvent),
+            LastingFaultKind.FlappingNode => Math.Max(random.LogBetween(linkDown, (2 * linkDown) + (100 * Second)), ViewCost * periodPerEvent),
+            LastingFaultKind.CrashLoop => Math.Max(random.LogBetween(5, 1800) * Second, 4 * ViewCost * periodPerEvent),
             LastingFaultKind.StopFails => random.LogBetween(60, 3600) * Second,
             _ => 0,
         };

@@ -15,13 +15,13 @@ internal sealed class RetryMonitor(World world, SoakSettings settings)
     /// <summary>An upper bound on the relative difference between a node's clock rate and the simulator's.</summary>
     private const double ClockError = 0.12;
 
-    private readonly Wait[] _waits = [.. world.Hosts.Select(static _ => new Wait())];
+    private readonly RetryState[] _waits = [.. world.Hosts.Select(static _ => new RetryState())];
 
     /// <summary>The highest number of retries that any one node has observed.</summary>
     public int Retries => _waits.Max(static wait => wait.Retries);
 
     /// <summary>One node's observations of the failing resource.</summary>
-    private sealed class Wait
+    private sealed class RetryState
     {
         public int Generation { get; set; }
 
@@ -33,7 +33,7 @@ internal sealed class RetryMonitor(World world, SoakSettings settings)
         public long Since { get; set; }
 
         /// <summary>The time that the node spent in a working primary view during this wait, in nanoseconds.</summary>
-        public long InPrimary { get; set; }
+        public long TimeInPrimaryView { get; set; }
 
         public bool HasViewChanged { get; set; }
 
@@ -53,8 +53,8 @@ internal sealed class RetryMonitor(World world, SoakSettings settings)
         if (wait.Era != state.Place.Era) (wait.Era, wait.HasViewChanged, wait.PauseMin) = (state.Place.Era, true, 0);
         var failed = resource.State == ResourceState.Failed ? resource.StartNumber : 0;
         if (failed == wait.StartNumber) return;
-        if (wait.StartNumber != 0) Retried(host, wait);
-        (wait.StartNumber, wait.Since, wait.InPrimary, wait.HasViewChanged) = (failed, world.Now, 0, false);
+        if (wait.StartNumber != 0) RecordRetry(host, wait);
+        (wait.StartNumber, wait.Since, wait.TimeInPrimaryView, wait.HasViewChanged) = (failed, world.Now, 0, false);
     }
 
     /// <summary>Checks that no retry is overdue. Called every <paramref name="interval"/> nanoseconds.</summary>
@@ -65,26 +65,26 @@ internal sealed class RetryMonitor(World world, SoakSettings settings)
             var wait = _waits[host.Position];
             if (wait.StartNumber == 0 || wait.Generation != host.Generation || host.Node is not { Resources.IsPrimary: true } node)
                 continue;
-            if (node.Replication.LeaseExpiresAt > host.Local) wait.InPrimary += interval;
+            if (node.Replication.LeaseExpiresAt > host.LocalTime) wait.TimeInPrimaryView += interval;
 
             // A node that joins as the first member may start its own pause just before the others would have ended theirs, which doubles the wait.
-            var limit = ((wait.HasViewChanged ? 2 : 1) * PauseMax * (1 + ClockError)) + (2 * interval) + settings.ViewChange;
-            if (wait.InPrimary > limit) throw Broken(host, $"has seen no retry for {wait.InPrimary / Second} s");
+            var limit = ((wait.HasViewChanged ? 2 : 1) * PauseMax * (1 + ClockError)) + (2 * interval) + settings.ViewChangeTimeMax;
+            if (wait.TimeInPrimaryView > limit) throw CreateViolation(host, $"has seen no retry for {wait.TimeInPrimaryView / Second} s");
         }
     }
 
-    private void Retried(Host host, Wait wait)
+    private void RecordRetry(Host host, RetryState wait)
     {
         wait.Retries++;
         if (wait.HasViewChanged || wait.Since < settings.Faults[0].At) return;
         var pause = world.Now - wait.Since;
         // With disruptive faults, this node may learn of a failure much later than the first member does.
-        var isLossy = settings.Faults.Any(static fault => fault.Disrupts);
-        if (pause < (wait.PauseMin * (1 - ClockError)) - (isLossy ? settings.ViewChange : Second))
-            throw Broken(host, $"saw a retry after {pause / 1e9:F1} s although the backoff had grown to {wait.PauseMin / Second} s");
+        var isLossy = settings.Faults.Any(static fault => fault.IsDisruptive);
+        if (pause < (wait.PauseMin * (1 - ClockError)) - (isLossy ? settings.ViewChangeTimeMax : Second))
+            throw CreateViolation(host, $"saw a retry after {pause / 1e9:F1} s although the backoff had grown to {wait.PauseMin / Second} s");
         wait.PauseMin = Math.Min(2 * Math.Max(wait.PauseMin, FirstPause), PauseMax);
     }
 
-    private static PromiseBrokenException Broken(Host host, string what) =>
-        new("retry backoff", $"{SoakSettings.Broken} has failed on all nodes, and node {host.Id} {what}");
+    private static InvariantViolationException CreateViolation(Host host, string observation) =>
+        new("retry backoff", $"{SoakSettings.Broken} has failed on all nodes, and node {host.Id} {observation}");
 }

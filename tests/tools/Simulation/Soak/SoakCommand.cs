@@ -8,26 +8,26 @@ namespace Membership.Simulation.Soak;
 internal static class SoakCommand
 {
     /// <summary>The default event budget of a six-hour run, in millions. Much longer runs get more, and shorter runs get the same.</summary>
-    private const double BudgetOfSixHours = 12;
+    private const double SixHourBudgetMillions = 12;
 
     /// <summary>The event budget per virtual day, in millions. Even the slowest timing needs about this many.</summary>
-    private const double BudgetOfDay = 8;
+    private const double DailyBudgetMillions = 8;
 
     private static readonly TimeSpan DurationMax = TimeSpan.FromDays(3650);
 
     /// <summary>Runs the soak seeds and returns the exit code, which is 1 if any run failed.</summary>
     public static int Run(CommandOptions options, IEnumerable<ulong> seeds)
     {
-        var duration = Duration(options, "soak") ?? TimeSpan.Zero;
+        var duration = ParseDuration(options, "soak") ?? TimeSpan.Zero;
         if (duration < SoakRun.DurationMin) throw new UsageException($"--soak needs at least {SoakRun.DurationMin.TotalMinutes} minutes");
         var millions =
-            options.Number("budget", (ulong)Math.Max(BudgetOfSixHours, BudgetOfDay * duration.TotalDays), min: 1, max: 1_000_000);
-        var traceFrom = Duration(options, "trace-from");
+            options.GetUInt64("budget", (ulong)Math.Max(SixHourBudgetMillions, DailyBudgetMillions * duration.TotalDays), min: 1, max: 1_000_000);
+        var traceFrom = ParseDuration(options, "trace-from");
         var (passed, failed) = (0, 0);
-        var jobs = new ParallelOptions { MaxDegreeOfParallelism = options.Count("jobs", 1, min: 1) };
+        var jobs = new ParallelOptions { MaxDegreeOfParallelism = options.GetInt32("jobs", 1, min: 1) };
         Parallel.ForEach(Partitioner.Create(seeds, EnumerablePartitionerOptions.NoBuffering), jobs, seed =>
         {
-            var settings = SoakSettings.Draw(seed, duration, (long)millions * 1_000_000);
+            var settings = SoakSettings.Generate(seed, duration, (long)millions * 1_000_000);
             var run = new SoakRun(settings, line => Console.WriteLine($"seed {seed}: {line}"));
             if (traceFrom is { } from) run.TraceFrom(from, Console.WriteLine);
             if (run.Run() is not [var first, ..])
@@ -38,7 +38,7 @@ internal static class SoakCommand
 
             Interlocked.Increment(ref failed);
             var replay =
-                $"dotnet run -c Release --project tests/tools/Simulation -- --soak {options.Text("soak")} --seed {seed} --budget {millions}";
+                $"dotnet run -c Release --project tests/tools/Simulation -- --soak {options.GetString("soak")} --seed {seed} --budget {millions}";
             Console.WriteLine($"FAILED seed {seed}: {first}\n    replay: {replay}");
         });
 
@@ -46,9 +46,9 @@ internal static class SoakCommand
         return failed == 0 ? 0 : 1;
     }
 
-    private static TimeSpan? Duration(CommandOptions options, string name)
+    private static TimeSpan? ParseDuration(CommandOptions options, string name)
     {
-        if (options.Text(name) is not { } text) return null;
+        if (options.GetString(name) is not { } text) return null;
         var seconds = text.LastOrDefault() switch { 's' => 1, 'm' => 60, 'h' => 3600, 'd' => 86_400, _ => 0 };
         return seconds > 0 && double.TryParse(text[..^1], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number)
             && number * seconds <= DurationMax.TotalSeconds

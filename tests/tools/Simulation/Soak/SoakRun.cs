@@ -25,7 +25,7 @@ internal sealed class SoakRun
     private const long LockBurst = 2 * Second;
     private const int PeriodsMin = 12;
     private const int ProgressLines = 6;
-    private const int UsersMax = 3;
+    private const int TrafficNodesMax = 3;
 
     /// <summary>The maximum size of the history. The run fails if the history reaches this size before it can be checked and truncated.</summary>
     private const int HistorySizeMax = 1_000_000;
@@ -46,12 +46,12 @@ internal sealed class SoakRun
     public SoakRun(SoakSettings settings, Action<string> progress)
     {
         (_settings, _progress, _random) = (settings, progress, new SeededRandom(settings.Seed).Fork(41));
-        _world = new World(settings.World, settings.Seed, new KeyedHashCipherSuite()) { KnowsWhoGoes = settings.HasOneQuorateSide };
+        _world = new World(settings.World, settings.Seed, new KeyedHashCipherSuite()) { ChecksStartsBeforeFencing = settings.HasSingleQuoratePartition };
         _world.Network.Options = settings.Network;
         var quorum = settings.Quorum;
         var witness = quorum.Witness == WitnessAlgorithm.None ? null : new VirtualWitness(_world, quorum.Witness, quorum.WitnessVotes);
-        (_world.History.HasOneQuorateSide, _world.History.HasContinuity) = (settings.HasOneQuorateSide, witness is null);
-        if (settings.HasOneQuorateSide) _world.KeepWords();
+        (_world.History.HasOneQuoratePartition, _world.History.HasContinuity) = (settings.HasSingleQuoratePartition, witness is null);
+        if (settings.HasSingleQuoratePartition) _world.EnableOperatorCommandCheck();
         _faults = new FaultInjector(_world, settings, witness, _random.Fork(1));
         _retries = new RetryMonitor(_world, settings);
         _availability = new AvailabilityMonitor(_world, settings);
@@ -76,11 +76,11 @@ internal sealed class SoakRun
         try
         {
             Start();
-            if (Endure()) Recover();
+            if (RunFaultPhase()) Recover();
         }
         catch (Exception thrown)
         {
-            violations.Add(Simulator.ViolationOf(thrown));
+            violations.Add(Simulator.ToViolation(thrown));
         }
 
         violations.AddRange(_world.History.Violations);
@@ -106,23 +106,23 @@ internal sealed class SoakRun
     }
 
     /// <summary>Runs the phase with faults. Returns false if the history shows a violation.</summary>
-    private bool Endure()
+    private bool RunFaultPhase()
     {
         var end = (long)_settings.Duration.TotalNanoseconds;
         var periods = Math.Max(PeriodsMin, (end + PeriodMax - 1) / PeriodMax);
         for (var period = 1; period <= periods; period++)
         {
             var periodEnd = end / periods * period;
-            var isCut = period == 1;
-            while (!isCut && _world.Now < periodEnd)
+            var isTruncated = period == 1;
+            while (!isTruncated && _world.Now < periodEnd)
             {
-                isCut = _world.TryEndHistorySegment();
-                if (isCut) Segments++;
+                isTruncated = _world.TryEndHistorySegment();
+                if (isTruncated) Segments++;
                 if (!Advance()) return false;
             }
 
             if (_world.History.Size > HistorySizeMax)
-                throw new PromiseBrokenException("growth", "the cluster was never quiet for long enough to truncate its history");
+                throw new InvariantViolationException("growth", "the cluster was never quiet for long enough to truncate its history");
             if (period > 1) SendTraffic();
             while (_world.Now < periodEnd)
             {
@@ -153,7 +153,7 @@ internal sealed class SoakRun
     /// <summary>Has up to three nodes send to the ring and to a group, and use locks briefly.</summary>
     private void SendTraffic()
     {
-        foreach (var host in _world.Hosts.Take(UsersMax).Where(static host => host is { IsRunning: true, View: not null }))
+        foreach (var host in _world.Hosts.Take(TrafficNodesMax).Where(static host => host is { IsRunning: true, View: not null }))
         {
             if (_joined[host.Position] != host.Generation) host.JoinGroup(0, "soak");
             _joined[host.Position] = host.Generation;
@@ -163,8 +163,8 @@ internal sealed class SoakRun
             host.Submit(payload, DeliveryLevel.Safe);
             host.SendToGroups(0, payload.AsSpan(0, sizeof(ulong)), DeliveryLevel.Safe);
             if (host.Node is not { Quorum.IsQuorate: true }) continue;   // requests would wait in a bounded queue, which looks like a leak
-            host.UseLocks(programs: 1, move: false);
-            _world.At(_world.Now + LockBurst, host.EndLocks);
+            host.StartLockClients(clientCount: 1, migrate: false);
+            _world.ScheduleAt(_world.Now + LockBurst, host.StopLockClients);
         }
     }
 
@@ -173,13 +173,13 @@ internal sealed class SoakRun
     {
         _world.ResourcesChanged = null;
         var fencing = _settings.World.Power is { } power
-            ? (3 * (power.OffWithin + power.Delay)) + TimeSpan.FromMinutes(10)
+            ? (3 * (power.PowerOffTimeout + power.Delay)) + TimeSpan.FromMinutes(10)
             : TimeSpan.Zero;
-        var deadline = _world.Now + (10 * _settings.ViewChange) + (long)(fencing + TimeSpan.FromMinutes(10)).TotalNanoseconds;
-        for (var calm = 0; calm < 2 && _world.Now < deadline; calm = IsWell() ? calm + 1 : 0)
+        var deadline = _world.Now + (10 * _settings.ViewChangeTimeMax) + (long)(fencing + TimeSpan.FromMinutes(10)).TotalNanoseconds;
+        for (var healthyChecks = 0; healthyChecks < 2 && _world.Now < deadline; healthyChecks = IsHealthy() ? healthyChecks + 1 : 0)
         {
             _faults.Repair();
-            if (!RunFor(_settings.ViewChange)) return;
+            if (!RunFor(_settings.ViewChangeTimeMax)) return;
         }
 
         foreach (var host in _world.Hosts)
@@ -188,7 +188,7 @@ internal sealed class SoakRun
             host.CheckQuorumAtRest();
             host.CheckResourcesAtRest();
             host.CheckLocksAtRest();
-            host.CheckDecisions();
+            host.CheckDecisionReplay();
             _world.History.Ended(host.Incarnation, _world.Now);
         }
 
@@ -196,7 +196,7 @@ internal sealed class SoakRun
         _world.History.Finish(new HistoryEnding { IsQuiesced = true, Cliques = [all] });
     }
 
-    private bool IsWell() => _world.Hosts.All(host =>
+    private bool IsHealthy() => _world.Hosts.All(host =>
         host.View?.Members.Count == _world.Hosts.Count
         && host.Node is { State: TotemState.Operational, QueuedBytes: 0, Resources.IsClear: true } node
         && node.Resources.Resources.All(static resource => resource.State == ResourceState.Running)
@@ -205,7 +205,7 @@ internal sealed class SoakRun
     private void Report(string state) => _progress(string.Create(
         CultureInfo.InvariantCulture,
         $"{state} at {_world.Now / 3600e9:F2} h ({_world.Now / Second} s): " +
-        $"{_world.EventsDone / 1e6:F1} M events, {_world.History.RegularViews} views, {Retries} retries, " +
-        $"{_world.PowerTally.SwitchedOff} fenced, {Segments} segments, history {_world.History.Size}, node {_growth.Items} items; " +
+        $"{_world.EventsProcessed / 1e6:F1} M events, {_world.History.RegularViews} views, {Retries} retries, " +
+        $"{_world.FencingStatistics.SwitchedOff} fenced, {Segments} segments, history {_world.History.Size}, node {_growth.Items} items; " +
         $"process: {Environment.CpuUsage.TotalTime.TotalSeconds:F1} s of CPU time, heap {GC.GetTotalMemory(false) >> 20} MiB"));
 }

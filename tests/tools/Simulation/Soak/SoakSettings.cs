@@ -22,12 +22,12 @@ internal sealed record SoakSettings(
     public const string Broken = "broken";
 
     /// <summary>The name of a resource that may fail on some nodes and has a health check (probe).</summary>
-    public const string Picky = "picky";
+    public const string FailsOnSomeNodes = "picky";
 
     /// <summary>The name of an exclusive resource whose stop may fail.</summary>
     public const string Mount = "mount";
 
-    /// <summary>The name of the probe of <see cref="Picky"/>.</summary>
+    /// <summary>The name of the probe of <see cref="FailsOnSomeNodes"/>.</summary>
     public const string Probe = "ping";
 
     private const int KiB = 1024;
@@ -38,29 +38,29 @@ internal sealed record SoakSettings(
     public QuorumOptions Quorum => World.Quorum!;
 
     /// <summary>Whether these quorum options guarantee that at most one partition is quorate at any instant.</summary>
-    public bool HasOneQuorateSide =>
+    public bool HasSingleQuoratePartition =>
         Quorum is { Mode: QuorumMode.Majority, AllowDownscale: false, TieBreaker: TieBreakerKind.None, Witness: WitnessAlgorithm.None };
 
     /// <summary>A generous upper bound for one view change, in nanoseconds.</summary>
-    public long ViewChange => (long)((3 * (World.Token + World.Consensus)) + TimeSpan.FromSeconds(5)).TotalNanoseconds;
+    public long ViewChangeTimeMax => (long)((3 * (World.Token + World.Consensus)) + TimeSpan.FromSeconds(5)).TotalNanoseconds;
 
     /// <param name="seed">The seed that, together with the other arguments, determines all settings.</param>
     /// <param name="duration">The virtual time for which the run has faults.</param>
     /// <param name="budget">The approximate number of simulator events that the run may use.</param>
-    public static SoakSettings Draw(ulong seed, TimeSpan duration, long budget)
+    public static SoakSettings Generate(ulong seed, TimeSpan duration, long budget)
     {
         var random = new SeededRandom(seed).Fork(40);
-        var world = WithRing(DrawShape(random.Fork(1), budget / duration.TotalSeconds), random.Fork(2));
-        world = world with { Quorum = DrawQuorum(world, random.Fork(3)), Power = DrawPower(world, random.Fork(4)) };
-        world = world with { Resources = DrawResources(world, random.Fork(5)) };
+        var world = WithRing(GenerateSizeAndTiming(random.Fork(1), budget / duration.TotalSeconds), random.Fork(2));
+        world = world with { Quorum = GenerateQuorumOptions(world, random.Fork(3)), Power = GenerateFencing(world, random.Fork(4)) };
+        world = world with { Resources = GenerateResources(world, random.Fork(5)) };
         var hop = (long)random.LogBetween(50_000, Math.Clamp(world.LinkDown.TotalNanoseconds / (8 * world.Nodes), 50_000, 10_000_000));
         var network = new NetworkOptions
         {
-            Hop = hop,
+            Latency = hop,
             Jitter = random.Chance(0.5) ? 0 : hop / 2,
             PathBytes = random.Chance(0.5) ? 1472 : 65_000,
         };
-        return new SoakSettings(seed, duration, world, network, LastingFault.Draw(world, duration, budget, random.Fork(6)));
+        return new SoakSettings(seed, duration, world, network, LastingFault.Generate(world, duration, budget, random.Fork(6)));
     }
 
     /// <inheritdoc/>
@@ -68,18 +68,18 @@ internal sealed record SoakSettings(
         CultureInfo.InvariantCulture,
         $"{World.Nodes} nodes, {World.Links} links, token {World.Token.TotalMilliseconds} ms, " +
         $"consensus {World.Consensus.TotalMilliseconds} ms, link_down {World.LinkDown.TotalMilliseconds} ms, {Quorum.Mode}, " +
-        $"witness {Quorum.Witness}, off_within {World.Power?.OffWithin.TotalSeconds ?? 0} s; {string.Join(", ", Faults)}");
+        $"witness {Quorum.Witness}, off_within {World.Power?.PowerOffTimeout.TotalSeconds ?? 0} s; {string.Join(", ", Faults)}");
 
     /// <summary>
     /// Chooses the cluster size and timing. The idle token and the heartbeats dominate the cost, so links, then nodes, then speed are reduced until the run fits its budget.
     /// </summary>
-    private static WorldOptions DrawShape(SeededRandom random, double eventsPerSecond)
+    private static WorldOptions GenerateSizeAndTiming(SeededRandom random, double eventsPerSecond)
     {
-        var nodes = random.Chance(0.6) ? (int)random.Between(2, 5) : (int)Range(random, 1, NodeTable.Max);
-        var links = (int)Range(random, 1, LinkId.Max);
-        var token = (double)Range(random, 50, TokenMaxMs);
-        var linkDown = random.Chance(0.5) ? 0.6 * token : Range(random, 30, 0.75 * token);
-        var consensus = random.Chance(0.5) ? 0 : Range(random, 1.2 * token, 2 * TokenMaxMs);
+        var nodes = random.Chance(0.6) ? (int)random.Between(2, 5) : (int)PickInRange(random, 1, NodeTable.Max);
+        var links = (int)PickInRange(random, 1, LinkId.Max);
+        var token = (double)PickInRange(random, 50, TokenMaxMs);
+        var linkDown = random.Chance(0.5) ? 0.6 * token : PickInRange(random, 30, 0.75 * token);
+        var consensus = random.Chance(0.5) ? 0 : PickInRange(random, 1.2 * token, 2 * TokenMaxMs);
         while (EventsPerSecond(nodes, links, linkDown) > eventsPerSecond)
         {
             if (links > 2) links--;
@@ -109,31 +109,31 @@ internal sealed record SoakSettings(
 
     private static WorldOptions WithRing(WorldOptions world, SeededRandom random)
     {
-        var message = (int)Range(random, KiB, 16 * MiB);
-        var window = (int)Range(random, 16 * KiB, 16 * MiB);
-        var visit = (int)Range(random, 8 * KiB, window);
+        var message = (int)PickInRange(random, KiB, 16 * MiB);
+        var window = (int)PickInRange(random, 16 * KiB, 16 * MiB);
+        var visit = (int)PickInRange(random, 8 * KiB, window);
         return world with
         {
             Policy = (LinkPolicy)random.Next(3),
             LinkPriorities = random.Chance(0.5) ? [] : [.. Enumerable.Range(0, world.Links).Select(_ => random.Next(256))],
-            DatagramBytesMax = (int)Range(random, 1232, 65_000),
+            DatagramBytesMax = (int)PickInRange(random, 1232, 65_000),
             MessageBytesMax = message,
-            QueueBytesMax = (int)Range(random, Math.Max(message, 64 * KiB), 256 * MiB),
+            QueueBytesMax = (int)PickInRange(random, Math.Max(message, 64 * KiB), 256 * MiB),
             WindowBytes = window,
             VisitBytes = visit,
-            PostTokenBytes = random.Chance(0.5) ? 0 : (int)Range(random, 1, visit),
-            WindowFrames = (int)BitOperations.RoundUpToPowerOf2((uint)Range(random, Math.Max(1024, (visit / 256) + 2), 1 << 20)),
+            PostTokenBytes = random.Chance(0.5) ? 0 : (int)PickInRange(random, 1, visit),
+            WindowFrames = (int)BitOperations.RoundUpToPowerOf2((uint)PickInRange(random, Math.Max(1024, (visit / 256) + 2), 1 << 20)),
             ShufflesTies = random.Chance(0.3),
-            Keepers = new KeeperHabits
+            Keepers = new KeeperDelays
             {
-                AnswerMax = 400_000_000,
-                StartMax = Range(random, 10e6, 2e9),
-                StopMax = Range(random, 100e6, 5e9),
+                MaxResponseTime = 400_000_000,
+                MaxStartTime = PickInRange(random, 10e6, 2e9),
+                MaxStopTime = PickInRange(random, 100e6, 5e9),
             },
         };
     }
 
-    private static QuorumOptions DrawQuorum(WorldOptions world, SeededRandom random)
+    private static QuorumOptions GenerateQuorumOptions(WorldOptions world, SeededRandom random)
     {
         var waitsForAll = random.Chance(0.3);
         var plain = new QuorumOptions
@@ -141,7 +141,7 @@ internal sealed record SoakSettings(
             Self = new NodeId(1),
             Voters = [.. Enumerable.Range(1, world.Nodes).Select(static id => new Voter(new NodeId((ushort)id), 1))],
             WaitForAll = waitsForAll,
-            StartWait = waitsForAll || random.Chance(0.5) ? TimeSpan.Zero : Time(random, 1000, 3_600_000),
+            StartWait = waitsForAll || random.Chance(0.5) ? TimeSpan.Zero : PickDuration(random, 1000, 3_600_000),
         };
         if (world.Nodes == 2)
         {
@@ -153,37 +153,37 @@ internal sealed record SoakSettings(
 
         return random.Next(8) switch
         {
-            0 => plain with { Mode = QuorumMode.LastManStanding, LastManStandingWindow = Time(random, 100, 3_600_000) },
+            0 => plain with { Mode = QuorumMode.LastManStanding, LastManStandingWindow = PickDuration(random, 100, 3_600_000) },
             1 => plain with { TieBreaker = random.Chance(0.5) ? TieBreakerKind.Lowest : TieBreakerKind.Highest },
             2 => plain with { AllowDownscale = true, TrackExpectedVotes = random.Chance(0.5) },
-            3 => plain with { Voters = [.. plain.Voters.Select(WithDrawnVotes)] },
+            3 => plain with { Voters = [.. plain.Voters.Select(WithRandomVotes)] },
             _ => plain,
         };
 
         // Node 1 always has a vote; the others may have none.
-        Voter WithDrawnVotes(Voter voter) => voter with { Votes = (ulong)Range(random, 1, 1e6) - (voter.Node.Value == 1 ? 0UL : 1) };
+        Voter WithRandomVotes(Voter voter) => voter with { Votes = (ulong)PickInRange(random, 1, 1e6) - (voter.Node.Value == 1 ? 0UL : 1) };
     }
 
-    private static PowerHabits? DrawPower(WorldOptions world, SeededRandom random)
+    private static VirtualFencingOptions? GenerateFencing(WorldOptions world, SeededRandom random)
     {
         if (world.Nodes == 1 || random.Chance(0.3)) return null;
-        var offWithin = Time(random, 1000, 600_000);
-        var watchdog = random.Chance(0.3) ? Range(random, 5e9, 300e9) : 0;
-        return new PowerHabits
+        var offWithin = PickDuration(random, 1000, 600_000);
+        var watchdog = random.Chance(0.3) ? PickInRange(random, 5e9, 300e9) : 0;
+        return new VirtualFencingOptions
         {
             Supplies = [.. Enumerable.Range(0, world.Nodes).Select(_ => (int)random.Between(1, 2))],
-            OfLost = (PowerAnswer)random.Next(3),
-            OffWithin = offWithin,
+            StatusAfterPowerLoss = (PowerAnswer)random.Next(3),
+            PowerOffTimeout = offWithin,
             Delay = (offWithin + world.Token + world.Consensus - world.LinkDown) * random.LogBetween(1, 3),   // at least the minimum
-            SwitchMax = (long)(offWithin.TotalNanoseconds * random.LogBetween(0.01, 0.4)),
-            Lies = 0,
-            Watchdogs = [.. Enumerable.Repeat(watchdog, world.Nodes)],
-            BootMax = Range(random, 1e9, 300e9),
-            Sticks = 0,
+            MaxSwitchTime = (long)(offWithin.TotalNanoseconds * random.LogBetween(0.01, 0.4)),
+            FalseSuccessRate = 0,
+            WatchdogTimeouts = [.. Enumerable.Repeat(watchdog, world.Nodes)],
+            MaxBootTime = PickInRange(random, 1e9, 300e9),
+            HungStopRate = 0,
         };
     }
 
-    private static ResourceSpec[] DrawResources(WorldOptions world, SeededRandom random)
+    private static ResourceSpec[] GenerateResources(WorldOptions world, SeededRandom random)
     {
         var servesBoth = world.Quorum is { Mode: QuorumMode.TwoNode };   // in two-node mode, each resource is either exclusive or served by both partitions
         return
@@ -192,7 +192,7 @@ internal sealed record SoakSettings(
             Spec("web", "process") with { With = Address },
             Spec(Database, "process", isExclusive: true),
             Spec(Broken, random.Chance(0.3) ? "ip" : "process"),
-            Spec(Picky, "process") with { Probes = [Probe] },
+            Spec(FailsOnSomeNodes, "process") with { Probes = [Probe] },
             Spec(Mount, "script", isExclusive: true) with { FencesOnStopFailure = random.Chance(0.8) },
         ];
 
@@ -202,15 +202,15 @@ internal sealed record SoakSettings(
             ServesBothSides = servesBoth && !isExclusive,
             Prefer = [new NodeId((ushort)random.Between(1, world.Nodes))],
             Failback = (Failback)random.Next(3),
-            FailbackAfter = Time(random, 1000, 86_400_000),
-            Restarts = random.Chance(0.7) ? random.Next(4) : (int)Range(random, 1, 1000),
-            StopTimeout = Time(random, 100, 3_600_000),
+            FailbackAfter = PickDuration(random, 1000, 86_400_000),
+            Restarts = random.Chance(0.7) ? random.Next(4) : (int)PickInRange(random, 1, 1000),
+            StopTimeout = PickDuration(random, 100, 3_600_000),
         };
     }
 
-    private static TimeSpan Time(SeededRandom random, double minMs, double maxMs) =>
-        TimeSpan.FromMilliseconds(Range(random, minMs, maxMs));
+    private static TimeSpan PickDuration(SeededRandom random, double minMs, double maxMs) =>
+        TimeSpan.FromMilliseconds(PickInRange(random, minMs, maxMs));
 
-    private static long Range(SeededRandom random, double min, double max) =>
+    private static long PickInRange(SeededRandom random, double min, double max) =>
         (long)(random.Next(10) switch { 0 => min, 1 => max, _ => Math.Clamp(Math.Round(random.LogBetween(min, max)), min, max) });
 }

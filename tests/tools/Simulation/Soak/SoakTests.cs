@@ -19,16 +19,16 @@ public sealed class SoakTests(ITestOutputHelper output)
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void An_hour_with_lasting_faults_breaks_nothing(ulong seed)
+    public void Hour_with_persistent_faults_violates_no_invariant(ulong seed)
     {
-        var run = new SoakRun(SoakSettings.Draw(seed, Hour, Budget), output.WriteLine);
+        var run = new SoakRun(SoakSettings.Generate(seed, Hour, Budget), output.WriteLine);
 
         Assert.Empty(run.Run());
         Assert.True(run.Segments > 0, "the history was never truncated");
     }
 
     [Fact]
-    public void A_service_that_fails_everywhere_is_retried_for_an_hour_while_the_others_keep_running()
+    public void Resource_that_fails_on_all_nodes_is_retried_for_an_hour_while_the_others_keep_running()
     {
         var run = new SoakRun(ThreeNodes(), output.WriteLine);
 
@@ -45,7 +45,7 @@ public sealed class SoakTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Nothing_piles_up_behind_a_disk_that_hangs()
+    public void Hung_disk_causes_no_unbounded_memory_growth()
     {
         var settings = ThreeNodes(new LastingFault(LastingFaultKind.FailingDisk, 200 * Second, 0, 0),
             new(LastingFaultKind.NodeDown, 250 * Second, 2, 0));
@@ -54,27 +54,27 @@ public sealed class SoakTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void The_drawn_settings_reach_both_ends_of_their_documented_ranges()
+    public void Random_settings_reach_both_limits_of_their_documented_ranges()
     {
-        var worlds = Enumerable.Range(1, 500).Select(seed => SoakSettings.Draw((ulong)seed, Hour, long.MaxValue).World).ToList();
+        var worlds = Enumerable.Range(1, 500).Select(seed => SoakSettings.Generate((ulong)seed, Hour, long.MaxValue).World).ToList();
 
-        Assert.Equal((1, NodeTable.Max), Ends(static world => world.Nodes));
-        Assert.Equal((1, LinkId.Max), Ends(static world => world.Links));
-        Assert.Equal((50, 60_000), Ends(static world => world.Token.TotalMilliseconds));
-        Assert.Equal((60, 120_000), Ends(static world => world.Consensus.TotalMilliseconds));
-        Assert.Equal((30, 45_000), Ends(static world => world.LinkDown.TotalMilliseconds));
-        Assert.Equal((0, 1000), Ends(static world => world.Resources[0].Restarts));
-        Assert.Equal((1, 600), Ends(static world => world.Power?.OffWithin.TotalSeconds ?? 10));
+        Assert.Equal((1, NodeTable.Max), GetMinAndMax(static world => world.Nodes));
+        Assert.Equal((1, LinkId.Max), GetMinAndMax(static world => world.Links));
+        Assert.Equal((50, 60_000), GetMinAndMax(static world => world.Token.TotalMilliseconds));
+        Assert.Equal((60, 120_000), GetMinAndMax(static world => world.Consensus.TotalMilliseconds));
+        Assert.Equal((30, 45_000), GetMinAndMax(static world => world.LinkDown.TotalMilliseconds));
+        Assert.Equal((0, 1000), GetMinAndMax(static world => world.Resources[0].Restarts));
+        Assert.Equal((1, 600), GetMinAndMax(static world => world.Power?.PowerOffTimeout.TotalSeconds ?? 10));
 
-        (double, double) Ends(Func<WorldOptions, double> value) => (worlds.Min(value), worlds.Max(value));
+        (double, double) GetMinAndMax(Func<WorldOptions, double> value) => (worlds.Min(value), worlds.Max(value));
     }
 
     [Fact]
-    public void A_collection_that_keeps_growing_is_found_and_named()
+    public void Growth_monitor_detects_and_names_a_leaking_collection()
     {
         var (monitor, leaky) = (new GrowthMonitor(), new Leaky());
 
-        var found = Assert.Throws<PromiseBrokenException>(() =>
+        var found = Assert.Throws<InvariantViolationException>(() =>
         {
             for (var check = 0; check < 12; check++)
             {
@@ -97,7 +97,7 @@ public sealed class SoakTests(ITestOutputHelper output)
             Consensus = TimeSpan.FromSeconds(6),
             LinkDown = TimeSpan.FromSeconds(3),
             Quorum = new QuorumOptions { Self = nodes[0], Voters = [.. nodes.Select(static node => new Voter(node, 1))] },
-            Keepers = new KeeperHabits { AnswerMax = Second / 10, StartMax = Second / 10, StopMax = Second / 10 },
+            Keepers = new KeeperDelays { MaxResponseTime = Second / 10, MaxStartTime = Second / 10, MaxStopTime = Second / 10 },
             Resources =
             [
                 new(SoakSettings.Address, "ip", "{}") { Prefer = nodes },

@@ -1,0 +1,345 @@
+using Membership.Failover;
+using Membership.Node;
+using Membership.Quorum;
+using Membership.Replication;
+using Membership.Virtual;
+using Membership.Virtual.Witness;
+
+namespace Membership.Exploration.Cluster.Suites;
+
+/// <summary>Suites that check that a resource runs on at most one node while the view changes within its owner's lease. Iterations start with the resource stopped and all earlier leases expired.</summary>
+/// <remarks>These scenarios depend on the timing of events that are up to several seconds apart, so each alternates between explored steps and time jumps.</remarks>
+internal static class ResourceOwnershipSuites
+{
+    private const string Safety = "I41: at most one node holds the resource at any instant, and another node starts it only after it was released or its lease has expired";
+    private const string Liveness = "all nodes are in one view, the resource runs on exactly one node, and all nodes agree which";
+
+    /// <summary>The name of the resource that fails over.</summary>
+    private const string FailoverResource = "address";
+
+    /// <summary>The name of the resource that an operator stops permanently in <c>owner-and-operators</c>.</summary>
+    private const string OperatorResource = "service";
+
+    /// <summary>The time allowed for a resource to start, in nanoseconds. It exceeds the wait for earlier leases to expire.</summary>
+    private const long StartTimeout = 1_500_000_000;
+    private const long StopTime = 2_000_000_000;
+
+    /// <summary>The time for the witness to hear from all nodes, in nanoseconds.</summary>
+    private const long WitnessStartupTime = 1_500_000_000;
+
+    /// <summary>The time allowed for the witness to move its vote to another partition, in nanoseconds: its lease plus a margin.</summary>
+    private const long WitnessSwitchTimeout = 9_000_000_000;
+
+    /// <summary>The drift of a clock that chrony slews at one twelfth. The suite slews clocks in opposite directions.</summary>
+    private const long ClockDriftMaxPpm = 83_000;
+
+    public static IEnumerable<ClusterSuite> All =>
+    [
+        new ClusterSuite("owner-and-views", Safety + "; this also holds when a different node is partitioned each time", Liveness, CreateTemplate(3), IsolateNodesInTurn),
+        new ClusterSuite(
+            "owner-stays", "an owner that stays in a primary view keeps the resource without interruption when another node fails", Liveness, CreateTemplate(3), FailPassiveNode),
+        new ClusterSuite(
+            "owner-and-clocks", Safety + "; this also holds when clock rates differ by 18 %", Liveness, CreateTemplate(3) with { ClockDriftPpm = [-ClockDriftMaxPpm, ClockDriftMaxPpm, ClockDriftMaxPpm] },
+            run =>
+            {
+                run.World.History.ChecksExclusiveIntervals = false; // The quorum's exclusive times (I31) tolerate a drift of only one eighth.
+                IsolateNodesInTurn(run);
+            }),
+        new ClusterSuite("owner-and-minorities", Safety + "; this also holds when the owner forms a minority view with other nodes", Liveness, CreateTemplate(5), RepartitionFiveNodes),
+        new ClusterSuite("owner-and-restart", Safety + "; this also holds when daemons restart within the lease while their keepers keep running", Liveness, CreateTemplate(3), RestartWithinLease),
+        new ClusterSuite("owner-and-old-table", Safety + "; this also holds when the owner is partitioned and no other node remembers that it started the resource", Liveness, CreateTemplate(3), LoseRecordOfOwner),
+        new ClusterSuite("owner-and-late-clear", Safety + "; this also holds when a confirmation that earlier leases have expired is ordered in a later view", Liveness, CreateTemplate(3), ChangeViewDuringExpiryConfirmation),
+        new ClusterSuite("owner-and-pause", Safety + "; this also holds when the owner pauses while the token waits in its socket buffer", Liveness, CreateTemplate(3), PauseOwner),
+        new ClusterSuite(
+            "owner-and-operators", "once a primary view has accepted an operator command for a resource, every later primary view knows it", Liveness, CreateTemplate(3), StopResourceDuringPartitions),
+        new ClusterSuite(
+            "owner-in-pieces", Safety + "; and non-quorate partitions that received different last commands are not reported as diverged", Liveness, CreateTemplate(4), SplitIntoMinorities),
+        new ClusterSuite(
+            "owner-and-witness", Safety + "; this also holds when the witness moves its vote to another partition", Liveness,
+            CreateTemplate(4, quorum => quorum with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 }), MoveWitnessVote),
+    ];
+
+    private static ClusterTemplate CreateTemplate(int nodes, Func<QuorumOptions, QuorumOptions>? settings = null) => new()
+    {
+        Options = SplitBrainSuites.WithQuorum(nodes, settings ?? (quorum => quorum)) with { Resources = [new ResourceSpec(FailoverResource, "ip", "{}"), new ResourceSpec(OperatorResource, "process", "{}")] },
+        Prepare = StopAll,
+    };
+
+    /// <summary>Stops all resources before the snapshot. A keeper that holds a resource has a pending callback for its lease expiry, and callbacks cannot be copied.</summary>
+    private static void StopAll(World world)
+    {
+        foreach (var name in new[] { FailoverResource, OperatorResource }) world.Hosts[0].Operate(new Operation.Act(name, ResourceAction.Stop, default));
+        world.RunTo(world.Now + StopTime);
+    }
+
+    /// <summary>Starts the resource on a node that the explorer chooses and returns that node. From here on, single ownership is checked after each step.</summary>
+    private static Host StartOnChosenNode(ClusterRun run)
+    {
+        run.AfterEachStep = () => CheckSingleOwner(run);
+        run.OnConverged = () => run.Hosts[0].Operate(new Operation.Act(OperatorResource, ResourceAction.Start, default));
+        var owner = run.ChooseHost();
+        StartOn(run, owner);
+        return owner;
+    }
+
+    /// <summary>Starts the resource on a node and then clears the move constraint. A node that forgot that the resource is running would therefore start it elsewhere.</summary>
+    private static void StartOn(ClusterRun run, Host owner)
+    {
+        run.RunNow(() => owner.Operate(new Operation.Act(FailoverResource, ResourceAction.Move, owner.Id)));
+        run.RunNow(() => owner.Operate(new Operation.Act(FailoverResource, ResourceAction.Start, default)));
+        run.AdvanceTime(StartTimeout, () => owner.HoldsResource(FailoverResource));
+        run.RunNow(() => owner.Operate(new Operation.Act(FailoverResource, ResourceAction.Move, default)));
+    }
+
+    private static void CheckSingleOwner(ClusterRun run)
+    {
+        Host? owner = null;
+        foreach (var host in run.Hosts)
+        {
+            if (!host.HoldsResource(FailoverResource)) continue;
+            if (owner is not null) run.Assert(false, $"I41: node {owner.Id} and node {host.Id} both hold {FailoverResource} at the same instant");
+            owner = host;
+        }
+    }
+
+    private static void IsolateNodesInTurn(ClusterRun run)
+    {
+        StartOnChosenNode(run);
+        for (var remaining = 2 + run.Choose(2); remaining > 0; remaining--)
+        {
+            var isolated = run.ChooseHost();
+            run.RunWithinSteps(12, run.Hosts.Count, () => run.Isolate(isolated));
+            run.AdvanceByChosenTime();
+        }
+
+        if (run.Choose()) run.RunNow(run.Heal);
+        run.Explore(12);
+        run.Settle();
+    }
+
+    private static void FailPassiveNode(ClusterRun run)
+    {
+        var owner = StartOnChosenNode(run);
+        var starts = run.Hosts.Sum(host => host.ResourceStarts);
+        var other = run.Hosts[(owner.Position + 1 + run.Choose(run.Hosts.Count - 1)) % run.Hosts.Count];
+        if (run.Choose()) run.RunWithinSteps(15, other.Position, () => run.Crash(other));
+        else run.RunWithinSteps(15, run.Hosts.Count, () => run.Isolate(other));
+        run.AdvanceTime(StartTimeout);
+        run.RunNow(run.Heal);
+        run.Explore(20);
+        var onConverged = run.OnConverged;
+        run.OnConverged = () =>
+        {
+            var hasStayed = owner.HoldsResource(FailoverResource) && run.Hosts.Sum(host => host.ResourceStarts) == starts;
+            run.Assert(hasStayed, $"BREAK: {FailoverResource} was interrupted on node {owner.Id}, although the only event was a temporary outage of node {other.Id}");
+            onConverged?.Invoke();
+        };
+        run.Settle();
+    }
+
+    private static void RepartitionFiveNodes(ClusterRun run)
+    {
+        StartOnChosenNode(run);
+        for (var remaining = 2 + run.Choose(2); remaining > 0; remaining--)
+        {
+            var partitions = run.Shuffle(0, 0, 0, 1, 1);
+            run.RunWithinSteps(12, run.Hosts.Count, () => run.Partition(partitions));
+            run.AdvanceByChosenTime();
+        }
+
+        run.Explore(12);
+        run.Settle();
+    }
+
+    private static void RestartWithinLease(ClusterRun run)
+    {
+        var owner = StartOnChosenNode(run);
+        for (var remaining = 1 + run.Choose(2); remaining > 0; remaining--)
+        {
+            var (host, isPowerLoss) = (run.Choose() ? owner : run.ChooseHost(), run.Choose());
+            var isDown = false;
+            run.Offer(host.Position, () => { run.Crash(host, isPowerLoss); isDown = true; }, run.Steps, () => host.IsRunning);
+            run.Explore(12);
+            run.AdvanceByChosenTime();
+            if (run.Choose())
+            {
+                var isolated = run.ChooseHost();
+                run.Offer(run.Hosts.Count, () => run.Isolate(isolated), run.Steps);
+            }
+
+            run.Offer(host.Position, () => host.Start(hasDisk: true), run.Steps, () => isDown && !host.IsRunning);
+            run.Explore(15);
+            run.AdvanceByChosenTime();
+        }
+
+        run.Settle();
+    }
+
+    /// <summary>One node misses the start of the resource, and the node that saw it restarts and forgets it. Those two then form a view while the owner is partitioned.</summary>
+    private static void LoseRecordOfOwner(ClusterRun run)
+    {
+        run.AfterEachStep = () => CheckSingleOwner(run);
+        run.OnConverged = () => StartAllResources(run);
+        var order = run.Shuffle(0, 1, 2);
+        var (owner, forgetful, absent) = (run.Hosts[order[0]], run.Hosts[order[1]], run.Hosts[order[2]]);
+        run.RunNow(() => run.Isolate(absent));
+        run.AdvanceTime(StartTimeout, () => owner.View?.Members.Count == 2);
+        run.AdvanceByChosenTime();
+        StartOn(run, owner);
+        run.Offer(forgetful.Position, () => run.Crash(forgetful), run.Steps);
+        run.Offer(run.Hosts.Count, () => run.Isolate(owner), run.Steps);
+        run.Explore(12);
+        run.Offer(forgetful.Position, () => forgetful.Start(hasDisk: true), run.Steps, () => !forgetful.IsRunning);
+        run.Offer(absent.Position, () => absent.Operate(new Operation.Act(FailoverResource, ResourceAction.Start, default)), run.Steps);
+        run.Explore(20);
+        run.AdvanceByChosenTime();
+        run.Explore(12);
+        run.Settle();
+    }
+
+    private static void StartAllResources(ClusterRun run)
+    {
+        foreach (var name in new[] { FailoverResource, OperatorResource }) run.Hosts[0].Operate(new Operation.Act(name, ResourceAction.Start, default));
+    }
+
+    /// <summary>Changes the view just as its members confirm that earlier leases have expired. In the next view the owner may be back, or another node may be missing.</summary>
+    private static void ChangeViewDuringExpiryConfirmation(ClusterRun run)
+    {
+        var owner = StartOnChosenNode(run);
+        run.RunNow(() => run.Isolate(owner));
+        run.AdvanceTime(StartTimeout, () => IsAnyNodeAboutToConfirmExpiry(run));
+        for (var remaining = 1 + run.Choose(2); remaining > 0; remaining--)
+        {
+            var (isolated, isHealed) = (run.ChooseHost(), run.Choose());
+            run.RunWithinSteps(20, run.Hosts.Count, () => HealOrIsolate(run, isolated, isHealed));
+            run.AdvanceByChosenTime();
+        }
+
+        run.Explore(12);
+        run.Settle();
+    }
+
+    private static void HealOrIsolate(ClusterRun run, Host isolated, bool isHealed)
+    {
+        if (isHealed) run.Heal();
+        else run.Isolate(isolated);
+    }
+
+    private static bool IsAnyNodeAboutToConfirmExpiry(ClusterRun run)
+    {
+        foreach (var host in run.Hosts)
+        {
+            if (host.Node is { Replication: { IsPrimary: true, EarlierLeasesExpired: false } replication } && replication.NextDeadline - host.LocalTime < TimeSpan.FromMilliseconds(5)) return true;
+        }
+
+        return false;
+    }
+
+    private static void PauseOwner(ClusterRun run)
+    {
+        var owner = StartOnChosenNode(run);
+        for (var remaining = 1 + run.Choose(2); remaining > 0; remaining--)
+        {
+            var length = (1 + run.Choose(20)) * 50_000_000L;
+            run.Offer(owner.Position, () => owner.Pause(length), run.Steps, () => owner.IsRunning);
+            run.Explore(15);
+            if (run.Choose()) run.AdvanceByChosenTime();
+            if (run.Choose()) run.Offer(run.Hosts.Count, () => run.Isolate(owner), run.Steps);
+            run.Explore(10);
+            run.AdvanceByChosenTime();
+        }
+
+        run.Settle();
+    }
+
+    /// <summary>An operator stops a resource through any node while the network partitions. Once a primary view has accepted the command, it must never be forgotten.</summary>
+    private static void StopResourceDuringPartitions(ClusterRun run)
+    {
+        var owner = StartOnChosenNode(run);
+        run.RunNow(() => owner.Operate(new Operation.Act(OperatorResource, ResourceAction.Start, default)));
+        run.AdvanceTime(StartTimeout, () => run.Hosts.Any(host => host.HoldsResource(OperatorResource)));
+        var newest = default((LogPosition, bool));
+        run.AfterEachStep = () =>
+        {
+            CheckSingleOwner(run);
+            CheckStopCommandIsKept(run, ref newest);
+        };
+        run.OnConverged = () =>
+        {
+            run.AfterEachStep = () => CheckSingleOwner(run);
+            StartAllResources(run);
+        };
+        var commandHost = run.ChooseHost();
+        run.Offer(commandHost.Position, () => commandHost.Operate(new Operation.Act(OperatorResource, ResourceAction.Stop, default)), run.Steps);
+        for (var remaining = 1 + run.Choose(2); remaining > 0; remaining--)
+        {
+            var (target, isolated) = (run.ChooseHost(), run.ChooseHost());
+            run.Offer(target.Position, () => target.Operate(new Operation.Act(FailoverResource, ResourceAction.Move, target.Id)), run.Steps);
+            run.Offer(run.Hosts.Count, () => run.Isolate(isolated), run.Steps);
+            run.Explore(15);
+            run.AdvanceByChosenTime();
+        }
+
+        run.Settle();
+    }
+
+    private static void CheckStopCommandIsKept(ClusterRun run, ref (LogPosition Place, bool IsStopped) newest)
+    {
+        foreach (var host in run.Hosts)
+        {
+            if (host.Node is not { Resources: { IsPrimary: true } state } || !state.Place.IsAfter(newest.Place)) continue; // A partitioned node keeps reporting its last known state.
+            var isStopped = state.Resources.First(resource => resource.Spec.Name == OperatorResource).IsStopped;
+            if (newest.IsStopped && !isStopped) run.Assert(false, $"OPERATOR: node {host.Id} has forgotten the command to stop {OperatorResource}, which a primary view had accepted");
+            newest = (state.Place, isStopped);
+        }
+    }
+
+    /// <summary>Operators send commands through all nodes while the cluster splits into two non-quorate halves. The halves then merge.</summary>
+    private static void SplitIntoMinorities(ClusterRun run)
+    {
+        StartOnChosenNode(run);
+        NodeLogEvent? divergence = null;
+        run.World.LogEventReported = (_, fact) => divergence ??= fact as NodeLogEvent.TablesDiverged;
+        run.AfterEachStep = () =>
+        {
+            CheckSingleOwner(run);
+            if (divergence is not null) run.Assert(false, $"I42: {Describe.Format(divergence, run.World.Nodes)}");
+        };
+        foreach (var host in run.Hosts) run.Offer(host.Position, () => host.Operate(new Operation.Act(FailoverResource, ResourceAction.Move, host.Id)), run.Steps + run.Choose(10));
+        var partitions = run.Shuffle(0, 0, 1, 1);
+        var lost = run.Choose(4);
+        for (var position = 0; position < partitions.Length; position++)
+        {
+            if (partitions[position] == 1) run.DropDatagram(DatagramKind.Data, lost, position); // One half receives a command that the other half never gets.
+        }
+
+        run.RunWithinSteps(20, run.Hosts.Count, () => run.Partition(partitions));
+        run.Explore(20);
+        run.AdvanceByChosenTime();
+        run.Settle();
+    }
+
+    /// <summary>Splits the cluster into halves, one of which gets the witness's vote. Then that half splits further, a node loses power, or a node loses its connection to the witness.</summary>
+    private static void MoveWitnessVote(ClusterRun run)
+    {
+        run.World.History.HasContinuity = false;
+        var witness = new VirtualWitness(run.World, WitnessAlgorithm.FiftyFiftySplit, 1);
+        run.AdvanceTime(WitnessStartupTime);
+        StartOnChosenNode(run);
+        run.RunWithinSteps(12, run.Hosts.Count, () => run.Partition(0, 0, 1, 1));
+        run.AdvanceTime(WitnessSwitchTimeout, () => run.Hosts.Any(host => host.View?.Members.Count == 2 && host.Node is { Quorum.IsQuorate: true } && host.HoldsResource(FailoverResource)));
+        var favoured = run.Hosts.Select(host => host.Node is { Quorum.IsQuorate: true } ? host.Position + 1 : 0).ToArray();
+        var lost = run.ChooseHost();
+        switch (run.Choose(4))
+        {
+            case 0: run.RunWithinSteps(12, lost.Position, () => run.Crash(lost, isPowerLoss: true)); break;
+            case 1: run.RunWithinSteps(12, lost.Position, () => witness.SetReachable(lost.Position, false)); break;
+            default: run.RunWithinSteps(12, run.Hosts.Count, () => run.Partition(favoured)); break;
+        }
+
+        var owner = run.Hosts.FirstOrDefault(host => host.HoldsResource(FailoverResource));
+        run.AdvanceTime(WitnessSwitchTimeout, () => run.Hosts.Any(host => host != owner && host.HoldsResource(FailoverResource)));
+        witness.RestoreAllConnectivity();
+        run.Settle();
+    }
+}

@@ -1,0 +1,49 @@
+using Membership.Daemon.History;
+
+namespace Membership.Daemon.Tests.History;
+
+/// <summary>Tests that the history file survives daemon restarts and stays within its size limit.</summary>
+public sealed class HistoryFileTests : IDisposable
+{
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-history-");
+    private int _failures;
+
+    private string CurrentFile => Path.Combine(_directory.FullName, HistoryFile.Name);
+
+    public void Dispose() => _directory.Delete(recursive: true);
+
+    [Fact]
+    public void Reopened_history_returns_the_written_entries_and_skips_a_truncated_line()
+    {
+        Open().Append([new HistoryEntry(DateTimeOffset.UnixEpoch, "view", "n1 is lost", ["n1"]) { Reason = "\"quoted\"\nand more" }]);
+        File.AppendAllText(CurrentFile, "{\"at\":\"2026-");
+        Open().Append([]);
+
+        var read = Assert.Single(Open().Read());
+
+        Assert.Equal(("n1 is lost", "\"quoted\"\nand more"), (read.Text, read.Reason));
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(CurrentFile));
+    }
+
+    [Fact]
+    public void History_size_is_bounded_and_the_oldest_entries_are_dropped_first()
+    {
+        var file = Open();
+        var padding = new string('x', 100_000);
+        for (var number = 0; number < 100; number++) file.Append([new HistoryEntry(DateTimeOffset.UnixEpoch.AddSeconds(number), "view", $"{number} {padding}", [])]);
+
+        Assert.InRange(_directory.GetFiles().Sum(static each => each.Length), 1, 2 * HistoryFile.BytesMax);
+        Assert.StartsWith("99 ", file.Read()[^1].Text, StringComparison.Ordinal);
+        Assert.False(file.Read()[0].Text.StartsWith("0 ", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Write_failure_is_reported()
+    {
+        new HistoryFile(Path.Combine(_directory.FullName, "none"), () => _failures++).Append([new HistoryEntry(DateTimeOffset.UnixEpoch, "view", "n1 is lost", [])]);
+
+        Assert.Equal(1, _failures);
+    }
+
+    private HistoryFile Open() => new(_directory.FullName, () => _failures++);
+}

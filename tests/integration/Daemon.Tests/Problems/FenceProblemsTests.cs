@@ -1,0 +1,172 @@
+using Membership.Daemon.Configuration;
+using Membership.Daemon.Infrastructure;
+using Membership.Daemon.Problems;
+using Membership.Failover;
+using Membership.KeeperContract;
+using Membership.Links;
+using Membership.Replication;
+using Membership.V1;
+using MachineState = Membership.Failover.MachineState;
+using Problem = Membership.Daemon.Problems.Problem;
+using QuorumMember = Membership.Quorum.QuorumMember;
+using ResourceState = Membership.Failover.ResourceState;
+
+namespace Membership.Daemon.Tests.Problems;
+
+/// <summary>Tests the fencing problems that the cluster status reports.</summary>
+public sealed class FenceProblemsTests
+{
+    private static readonly NodeId Second = new(2);
+
+    [Fact]
+    public void Exclusive_resource_without_fencing_is_a_note_that_lists_all_unprotected_nodes()
+    {
+        var problem = Assert.Single(Detect(StateWithExclusiveResource()));
+
+        Assert.Equal(("fence-missing:lab", ProblemLevel.Note), (problem.Id, problem.Level));
+        Assert.Equal("n1, n2 and n3 have no fence device and no usable watchdog. If one of them is lost, web stays blocked until an operator confirms that the node is down.", problem.Text);
+    }
+
+    [Fact]
+    public void Missing_fencing_is_not_reported_with_a_device_a_watchdog_or_protocol_version_1()
+    {
+        MachineState[] safe = [Machine(1) with { Watchdog = TimeSpan.FromSeconds(10) }, Machine(2, Capability(1)), Machine(3, Capability(1))];
+
+        Assert.Empty(Detect(StateWithExclusiveResource(safe)));
+        Assert.Empty(Detect(StateWithExclusiveResource(), protocolVersion: 1));
+    }
+
+    [Fact]
+    public void Unresponsive_fence_device_is_reported_before_it_is_needed()
+    {
+        var unresponsive = Machine(2, Capability(1, "no route to 10.0.9.12."), Capability(3, "no route to 10.0.9.12."));
+
+        var problem = Assert.Single(Detect(ProblemScenario.Table() with { Machines = [unresponsive] }));
+
+        Assert.Equal(("fence-device:n2", ProblemLevel.Warning, "mbr fence test n2", "n1"), (problem.Id, problem.Level, problem.Command, problem.RunOnNode));
+        Assert.Equal("The fence devices of n2 do not respond to n1 and n3: no route to 10.0.9.12.", problem.Text);
+        Assert.Empty(Detect(ProblemScenario.Table() with { Machines = [unresponsive] }, isMissing: true));   // a missing node's BMC may have lost power too
+    }
+
+    [Fact]
+    public void One_unresponsive_device_among_several_is_reported_by_the_node_that_checked_it()
+    {
+        var problem = Assert.Single(new ProblemScenario(3) { Resources = ProblemScenario.Table() with { Machines = [Machine(2, Capability(1))] } }.DetectProblems(static facts => facts with
+        {
+            Quorum = facts.Quorum! with { ProtocolVersion = 2 },   // the scenario always has a quorum state
+            UnresponsiveDevices = new Dictionary<string, string> { ["n2"] = "fence_apc 10.0.9.2 has not answered in 10 s." },
+        }));
+
+        Assert.Equal(("fence-device:n2", true, "A fence device of n2 failed a check from n1: fence_apc 10.0.9.2 has not answered in 10 s."), (problem.Id, problem.IsObservedLocally, problem.Text));
+    }
+
+    [Fact]
+    public void A_device_failure_from_before_a_reload_is_not_reported()
+    {
+        var notAsked = KeyValuePair.Create(ProblemScenario.Id(0), new PowerMeans(Second, MayShoot: true, Answers: true, Reason: ""));
+
+        Assert.Empty(DetectWithFaultyDevice(Machine(2, notAsked), isMissing: false));
+    }
+
+    [Fact]
+    public void A_device_that_did_not_confirm_the_power_on_is_named_while_the_node_is_missing()
+    {
+        var problem = Assert.Single(DetectWithFaultyDevice(Machine(2, Capability(1)) with { IsStarting = true }, isMissing: true));
+
+        Assert.Equal("fence-device:n2", problem.Id);
+        Assert.Contains("fence_apc", problem.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Surviving_node_of_two_is_not_reported_as_lacking_a_fence_device()
+    {
+        FenceDevice device = new("fence_apc", new Dictionary<string, string>(), null, TimeSpan.FromSeconds(10), false);
+
+        var problems = new ProblemScenario(2) { Resources = StateWithExclusiveResource() }.DetectProblems(facts => facts with
+        {
+            Configuration = facts.Configuration with { Nodes = [.. facts.Configuration.Nodes.Select(node => node with { Fence = [[device]] })] },
+            Quorum = facts.Quorum! with { ProtocolVersion = 2, Members = [new QuorumMember(ProblemScenario.Id(0), 1, true), new QuorumMember(Second, 1, false)] },
+        });
+
+        Assert.DoesNotContain(problems, static problem => problem.Id == "fence-missing:lab");
+    }
+
+    [Fact]
+    public void Fencing_in_progress_is_reported_with_the_executing_node()
+    {
+        var problem = Assert.Single(Detect(ProblemScenario.Table() with { Machines = [Machine(2, Capability(1)) with { Shooter = new NodeId(1) }] }, isMissing: true));
+
+        Assert.Equal(("fence-running:n2", "n1 is fencing n2."), (problem.Id, problem.Text));
+    }
+
+    [Theory]
+    [InlineData(true, "n2 was fenced by an operator and stays powered off.")]
+    [InlineData(false, "n2 was fenced by the cluster and stays powered off.")]
+    public void Node_that_stays_powered_off_is_reported_with_the_power_on_command(bool byOperator, string text)
+    {
+        var machine = Machine(2, Capability(1)) with { IsWantedOff = byOperator, Shots = [new LogPosition(1, 1)] };
+        var table = ProblemScenario.Table() with { Machines = [machine], ConfirmedDown = [Second] };
+
+        var problem = Assert.Single(Detect(table, isMissing: true));
+
+        Assert.Equal(("machine-off:n2", ProblemLevel.Note, text, "mbr fence on n2"), (problem.Id, problem.Level, problem.Text, problem.Command));
+        Assert.Empty(Detect(table with { Machines = [machine with { IsStarting = true }] }, isMissing: true));   // the node is booting
+    }
+
+    [Fact]
+    public void Fencing_limit_is_reported_after_three_operations_within_an_hour()
+    {
+        var machine = Machine(2, Capability(1)) with { Shots = [new LogPosition(1, 1), new LogPosition(1, 2), new LogPosition(1, 3)] };
+
+        Assert.Equal("fence-limit:n2", Assert.Single(Detect(ProblemScenario.Table() with { Machines = [machine] })).Id);
+        Assert.Equal("fence-running:n2", Assert.Single(Detect(ProblemScenario.Table() with { Machines = [machine with { IsWantedOff = true }] })).Id);   // the limit does not apply to fencing requested by an operator
+    }
+
+    [Fact]
+    public void Watchdog_that_is_unusable_for_self_fencing_is_reported_with_the_reason()
+    {
+        IReadOnlyList<Problem> DetectWithTimeout(long milliseconds) => new ProblemScenario(3).DetectProblems(facts => facts with
+        {
+            Configuration = facts.Configuration with { Nodes = [.. facts.Configuration.Nodes.Select(static node => node with { Watchdog = new WatchdogConfiguration("/dev/null", false) })] },
+            Keeper = new KeeperFacts(true, DaemonVersion.Text) { Watchdog = new KeeperEvent.WatchdogStatus(milliseconds, "softdog is kept by the kernel alone") },
+        });
+
+        var problem = Assert.Single(DetectWithTimeout(0));
+
+        Assert.Equal(("watchdog:n1", true, "The watchdog of n1 cannot be used for self-fencing: softdog is kept by the kernel alone."), (problem.Id, problem.IsObservedLocally, problem.Text));
+        Assert.Empty(DetectWithTimeout(10_000));
+    }
+
+    [Fact]
+    public void Unconfirmed_power_off_asks_the_operator_to_check_the_host()
+    {
+        var web = ProblemScenario.Resource(ResourceState.Blocked, null, "its power devices do not answer") with { LostWith = Second, NeedsOperator = true };
+
+        var problem = Assert.Single(Detect(ProblemScenario.Table(web) with { Machines = [Machine(2, Capability(1)) with { IsAwaited = true, NeedsOperator = true }] }, isMissing: true));
+
+        Assert.Equal("mbr node confirm-down n2", problem.Command);
+        Assert.StartsWith("Check the host of n2", problem.NextStep, StringComparison.Ordinal);
+    }
+
+    private static IReadOnlyList<Problem> DetectWithFaultyDevice(MachineState machine, bool isMissing) =>
+        new ProblemScenario(3) { Resources = ProblemScenario.Table() with { Machines = [machine] } }.DetectProblems(facts => facts with
+        {
+            Quorum = facts.Quorum! with { ProtocolVersion = 2, Members = [new QuorumMember(Second, 1, !isMissing)] },   // the scenario always has a quorum state
+            UnresponsiveDevices = new Dictionary<string, string> { ["n2"] = "fence_apc says off" },
+        });
+
+    private static MachineState Machine(int node, params KeyValuePair<NodeId, PowerMeans>[] capabilities) => new(ProblemScenario.Id(node - 1), capabilities);
+
+    private static KeyValuePair<NodeId, PowerMeans> Capability(int executor, string? failure = null) => KeyValuePair.Create(ProblemScenario.Id(executor - 1), new PowerMeans(Second, true, failure is null, failure ?? "it is on"));
+
+    private static FailoverState StateWithExclusiveResource(params MachineState[] machines)
+    {
+        var web = ProblemScenario.Resource(ResourceState.Running);
+        return ProblemScenario.Table(web with { Spec = web.Spec with { Exclusive = true } }) with { Machines = machines };
+    }
+
+    private static IReadOnlyList<Problem> Detect(FailoverState state, bool isMissing = false, uint protocolVersion = 2) => new ProblemScenario(3) { Resources = state }.DetectProblems(facts => facts with
+    {
+        Quorum = facts.Quorum! with { ProtocolVersion = protocolVersion, Members = [new QuorumMember(Second, 1, !isMissing)] },   // the scenario always has a quorum state
+    });
+}

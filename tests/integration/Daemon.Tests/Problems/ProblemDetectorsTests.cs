@@ -1,0 +1,260 @@
+using Membership.Daemon.Configuration;
+using Membership.Daemon.Infrastructure;
+using Membership.Daemon.Problems;
+using Membership.Daemon.Views;
+using Membership.KeeperContract;
+using Membership.Links;
+using Membership.V1;
+using Problem = Membership.Daemon.Problems.Problem;
+using ResourceState = Membership.Failover.ResourceState;
+
+namespace Membership.Daemon.Tests.Problems;
+
+/// <summary>Tests what each problem detector reports for a cluster with a single fault.</summary>
+public sealed class ProblemDetectorsTests
+{
+    [Fact]
+    public void Healthy_cluster_has_no_problems() => Assert.Empty(new ProblemScenario(3) { Resources = ProblemScenario.Table(ProblemScenario.Resource(ResourceState.Running)) }.DetectProblems());
+
+    [Theory]
+    [InlineData("", "node-lost:n3", "n3 is unreachable: probably the host is down or disconnected from the network.", "")]
+    [InlineData("left", "node-lost:n3", "n3 was stopped and left the cluster.", "systemctl start membershipd")]
+    [InlineData("ended", "node-lost:n3", "The daemon on n3 is not running: it was killed or has crashed.", "systemctl start membershipd")]
+    public void Lost_node_is_reported_with_the_known_or_likely_cause(string absenceReason, string id, string text, string command)
+    {
+        var problem = Assert.Single(new ProblemScenario(3).LoseNode(3, absenceReason).DetectProblems());
+
+        Assert.Equal((id, text, command, ProblemLevel.Warning), (problem.Id, problem.Text, problem.Command, problem.Level));
+    }
+
+    [Fact]
+    public void Node_removed_while_in_standby_is_not_reported() =>
+        Assert.Empty(new ProblemScenario(3) { Resources = ProblemScenario.Table(ProblemScenario.Resource(ResourceState.Running)) with { Standby = [ProblemScenario.Id(4)] } }.DetectProblems());
+
+    [Fact]
+    public void Unresponsive_daemon_on_a_responding_host_is_reported_as_frozen()
+    {
+        var problem = Assert.Single(new ProblemScenario(3) { ConnectedTripwires = NodeSet.Of(2) }.LoseNode(3).DetectProblems());
+
+        Assert.Equal(("node-frozen:n3", "systemctl restart membershipd", "n3"), (problem.Id, problem.Command, problem.RunOnNode));
+    }
+
+    [Fact]
+    public void Isolated_node_reports_itself_instead_of_its_peers()
+    {
+        var problem = Assert.Single(new ProblemScenario(3).LoseNode(2).LoseNode(3).DetectProblems());
+
+        Assert.Equal("node-deaf:n1", problem.Id);
+    }
+
+    [Fact]
+    public void Peers_also_report_a_node_that_can_send_but_not_receive()
+    {
+        var scenario = new ProblemScenario(3, self: 2).ChangePeer(1, static peer => peer with { State = PeerState.OneWay, Hears = NodeSet.Empty, Links = [ProblemScenario.Link(true, false)] }).ChangePeer(3, static peer => peer with { Hears = peer.Hears.Without(0) });
+        (scenario.NodeStates[0], scenario.Reachable) = ((NodeMembershipState.HeldOut, default), scenario.Reachable.Without(0));
+
+        Assert.Equal("node-deaf:n1", Assert.Single(scenario.DetectProblems()).Id);
+    }
+
+    /// <summary>n1 receives packets only from n2, while n3 receives packets from both.</summary>
+    [Fact]
+    public void One_way_partition_has_the_same_problem_id_on_all_three_nodes()
+    {
+        var receiver = new ProblemScenario(3).LoseNode(3).ChangePeer(2, static peer => peer with { Hears = peer.Hears.With(2) });
+        var middle = new ProblemScenario(3, self: 2).ChangePeer(1, static peer => peer with { Hears = peer.Hears.Without(2) }).ChangePeer(3, static peer => peer with { Hears = peer.Hears.Without(0) });
+        middle.NodeStates[2] = (NodeMembershipState.HeldOut, default);
+        var sender = new ProblemScenario(3, self: 3).ChangePeer(1, static peer => peer with { State = PeerState.OneWay, Hears = peer.Hears.Without(2), Links = [ProblemScenario.Link(true, false)] });
+        (sender.NodeStates[0], sender.NodeStates[1], sender.Reachable) = ((NodeMembershipState.HeldOut, default), (NodeMembershipState.HeldOut, default), sender.Reachable.Without(0));
+
+        Problem[] problems = [.. receiver.DetectProblems(), .. middle.DetectProblems(), .. sender.DetectProblems()];
+
+        Assert.Equal(["node-unheard:n1-n3", "node-unheard:n1-n3", "node-unheard:n1-n3"], problems.Select(static problem => problem.Id));
+        Assert.Equal(["n1 receives no packets from n3, although n2 can reach both.", "n1 receives no packets from n3, but n3 receives packets from n1."], problems.Where(static problem => problem.IsObservedLocally).Select(static problem => problem.Text));
+    }
+
+    [Fact]
+    public void Node_with_a_different_key_is_reported_as_wrong_key_and_not_as_stopped()
+    {
+        var scenario = new ProblemScenario(3).LoseNode(3, "left").ChangePeer(3, static peer => peer with { SinceKeyMismatch = TimeSpan.FromSeconds(1) });
+
+        Assert.Equal("wrong-key:n3", Assert.Single(scenario.DetectProblems()).Id);
+        Assert.Equal("wrong-key:n1", Assert.Single(scenario.LoseNode(2).ChangePeer(2, static peer => peer with { SinceKeyMismatch = TimeSpan.FromSeconds(1) }).DetectProblems()).Id);
+    }
+
+    [Fact]
+    public void Failed_redundant_link_has_the_same_problem_id_at_both_ends()
+    {
+        static PeerStatus OneDown(PeerStatus peer) => peer with { Links = [ProblemScenario.Link(true, true), ProblemScenario.Link(false, false) with { Link = new LinkId(1) }] };
+
+        Problem[] problems = [.. new ProblemScenario(2).ChangePeer(2, OneDown).DetectProblems(), .. new ProblemScenario(2, self: 2).ChangePeer(1, OneDown).DetectProblems()];
+
+        Assert.Equal(["link-down:B:n1-n2", "link-down:B:n1-n2"], problems.Select(static problem => problem.Id));
+    }
+
+    [Theory]
+    [InlineData(ResourceState.Starting, "resource-moving:web", ProblemLevel.Warning)]
+    [InlineData(ResourceState.Stopping, "resource-moving:web", ProblemLevel.Warning)]
+    [InlineData(ResourceState.Blocked, "resource-down:web", ProblemLevel.Critical)]
+    [InlineData(ResourceState.Failed, "resource-down:web", ProblemLevel.Critical)]
+    public void Resource_that_should_run_but_does_not_is_a_warning_or_critical(ResourceState state, string id, ProblemLevel level)
+    {
+        var problem = Assert.Single(new ProblemScenario(3) { Resources = ProblemScenario.Table(ProblemScenario.Resource(state)) }.DetectProblems());
+
+        Assert.Equal((id, level), (problem.Id, problem.Level));
+    }
+
+    [Fact]
+    public void Failed_resource_is_reported_with_the_nodes_and_the_last_error()
+    {
+        var failed = ProblemScenario.Resource(ResourceState.Failed, null, "it can run nowhere", (1, 4, "bind: address in use"), (2, 5, "no such file: /srv/data"));
+
+        var problem = Assert.Single(new ProblemScenario(3) { Resources = ProblemScenario.Table(failed) }.DetectProblems());
+
+        Assert.Equal(("web is not running on any node. It failed on n1 and n2. Last error on n2: no such file: /srv/data.", "mbr resource clear web"), (problem.Text, problem.Command));
+    }
+
+    [Theory]
+    [InlineData(1, ProblemLevel.Note)]
+    [InlineData(4, ProblemLevel.Warning)]
+    public void Past_failures_are_a_note_and_become_a_warning_above_the_restart_limit(int count, ProblemLevel level)
+    {
+        var problem = Assert.Single(new ProblemScenario(3) { Resources = ProblemScenario.Table(ProblemScenario.Resource(ResourceState.Running, 1, "", (2, count, "gone"))) }.DetectProblems());
+
+        Assert.Equal(("resource-failures:web", level), (problem.Id, problem.Level));
+    }
+
+    [Fact]
+    public void Suggested_command_unmasks_a_masked_unit_and_otherwise_only_clears_failures()
+    {
+        Problem Detect(string reason) => Assert.Single(new ProblemScenario(3) { Resources = ProblemScenario.Table(ProblemScenario.Resource(ResourceState.Failed, null, "", (2, 4, reason)) is var failed ? failed with { Spec = failed.Spec with { Settings = "{\"unit\":\"web.service\"}" } } : failed) }.DetectProblems());
+
+        Assert.Equal(("systemctl unmask web.service && mbr resource clear web", "n2"), (Detect("Unit web.service is masked.").Command, Detect("Unit web.service is masked.").RunOnNode));
+        Assert.Equal(("mbr resource clear web", ""), (Detect("exit code 1").Command, Detect("exit code 1").RunOnNode));
+        Assert.Contains("Find the cause in the journal on n2: journalctl -n 20 -u web.service.", Detect("exit code 1").NextStep, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Differing_resources_sections_are_a_note_but_critical_if_none_is_active()
+    {
+        ProblemLevel Detect(ulong section) => Assert.Single(new ProblemScenario(3) { Resources = ProblemScenario.Table() with { Differing = [ProblemScenario.Id(1)], Section = section } }.DetectProblems()).Level;
+
+        Assert.Equal((ProblemLevel.Note, ProblemLevel.Critical), (Detect(7), Detect(0)));
+    }
+
+    [Fact]
+    public void Resource_state_that_is_not_yet_synchronized_is_reported() =>
+        Assert.Equal("ring-forming:lab", Assert.Single(new ProblemScenario(3) { Resources = ProblemScenario.Table(ProblemScenario.Resource(ResourceState.Running)) with { IsPrimary = false } }.DetectProblems()).Id);
+
+    [Fact]
+    public void Keeper_scan_warnings_become_locally_observed_problems()
+    {
+        ScanWarning[] warnings = [new("web-ip", "claimed", "another machine, aa:bb:cc:00:11:22, says that it has 10.0.0.100", ""), new("web", "starts-by-itself", "web.service is enabled at boot", "systemctl disable web.service")];
+
+        var problems = new ProblemScenario(3).DetectProblems(facts => facts with { Keeper = new KeeperFacts(true, DaemonVersion.Text) { Findings = warnings } });
+
+        Assert.Equal([("resource-elsewhere:web-ip", "", true), ("starts-by-itself:web:n1", "systemctl disable web.service", true)], problems.Select(static problem => (problem.Id, problem.Command, problem.IsObservedLocally)));
+        Assert.Equal("web-ip on n1: another machine, aa:bb:cc:00:11:22, says that it has 10.0.0.100.", problems[0].Text);
+    }
+
+    [Fact]
+    public void Resource_running_on_two_nodes_is_reported_with_both_nodes()
+    {
+        var web = ProblemScenario.Resource(ResourceState.Running) with { Beside = [ProblemScenario.Id(1)], MayRunOutside = true };
+
+        var problems = new ProblemScenario(2) { Resources = ProblemScenario.Table(web) }.DetectProblems();
+
+        Assert.Equal(["web is also running on n2, where the cluster did not start it.", "Possible split brain: web may be running on both n1 and n2. They cannot reach each other, and split: serve-both allows both to run it."], problems.Select(static problem => problem.Text));
+    }
+
+    [Fact]
+    public void Hold_stop_and_standby_by_an_operator_are_notes()
+    {
+        var table = ProblemScenario.Table(ProblemScenario.Resource(ResourceState.Stopped, null) with { IsStopped = true, IsHandsOff = true }) with { Standby = [ProblemScenario.Id(1)] };
+
+        var problems = new ProblemScenario(3) { Resources = table }.DetectProblems();
+
+        Assert.Equal(["resource-held:web", "resource-stopped:web", "node-standby:n2"], problems.Select(static problem => problem.Id));
+        Assert.All(problems, static problem => Assert.Equal(ProblemLevel.Note, problem.Level));
+    }
+
+    [Fact]
+    public void Operator_stop_in_progress_is_not_reported_as_stopped() =>
+        Assert.Equal(["resource-moving:web"], new ProblemScenario(3) { Resources = ProblemScenario.Table(ProblemScenario.Resource(ResourceState.Stopping) with { IsStopped = true }) }.DetectProblems().Select(static problem => problem.Id));
+
+    [Fact]
+    public void Missing_keeper_is_reported_before_a_failover_needs_it()
+    {
+        var table = ProblemScenario.Table(ProblemScenario.Resource(ResourceState.Running)) with { WithoutKeeper = [ProblemScenario.Id(1)] };
+
+        var problems = new ProblemScenario(3) { Resources = table }.DetectProblems();
+
+        Assert.Equal(["keeper-missing:n2"], problems.Select(static problem => problem.Id));
+    }
+
+    [Theory]
+    [InlineData(20, false)]
+    [InlineData(40, true)]
+    public void Keeper_that_is_unresponsive_for_too_long_is_critical(int seconds, bool isReported)
+    {
+        var problems = new ProblemScenario(3).DetectProblems(facts => facts with { Keeper = new KeeperFacts(true, DaemonVersion.Text) { TimeSinceLastMessage = TimeSpan.FromSeconds(seconds) } });
+
+        Assert.Equal(isReported ? [("keeper-missing:n1", ProblemLevel.Critical, "systemctl restart membership-keeper")] : [], problems.Select(static problem => (problem.Id, problem.Level, problem.Command)));
+    }
+
+    [Fact]
+    public void Configuration_file_error_is_reported_while_the_daemon_is_still_running()
+    {
+        var error = new ConfigurationError("/etc/m.yaml", 7, 3, "timing", "is fats, not a profile.");
+
+        var problem = Assert.Single(new ProblemScenario(3).DetectProblems(facts => facts with { Host = HostFacts.Healthy with { ConfigurationError = error } }));
+
+        Assert.Equal(("file-mistake:n1", "mbr config check /etc/m.yaml"), (problem.Id, problem.Command));
+        Assert.Contains("on line 7", problem.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Settings_that_need_a_restart_are_reported_by_the_affected_node()
+    {
+        var nodeLocal = Assert.Single(new ProblemScenario(3).DetectProblems(facts => facts with { SettingsAwaitingRestart = ["nodes.n1.links"] }));
+        var clusterWide = Assert.Single(new ProblemScenario(3).DetectProblems(facts => facts with { SettingsAwaitingRestart = ["api.page", "ring.window"] }));
+
+        Assert.Equal(("restart-needed:n1", true, "systemctl restart membershipd", "n1"), (nodeLocal.Id, nodeLocal.IsObservedLocally, nodeLocal.Command, nodeLocal.RunOnNode));
+        Assert.Contains("To apply ring.window, stop membershipd on all nodes", clusterWide.NextStep, StringComparison.Ordinal);
+        Assert.Equal("", clusterWide.Command);
+    }
+
+    [Fact]
+    public void Changed_configuration_file_that_was_not_reloaded_is_reported()
+    {
+        var problem = Assert.Single(new ProblemScenario(3).DetectProblems(facts => facts with { IsReloadNeeded = true }));
+
+        Assert.Equal(("configuration:n1", "mbr config reload"), (problem.Id, problem.Command));
+    }
+
+    [Theory]
+    [InlineData(3600, 3600, "clock:n1")]   // both other clocks are ahead of n1's
+    [InlineData(0, -3600, "clock:n3")]
+    [InlineData(2, -2, null)]
+    public void Clock_skew_is_attributed_to_the_node_far_from_the_median(int second, int third, string? id)
+    {
+        var clocks = new Dictionary<NodeId, TimeSpan> { [ProblemScenario.Id(1)] = TimeSpan.FromSeconds(second), [ProblemScenario.Id(2)] = TimeSpan.FromSeconds(third) };
+
+        Assert.Equal(id, new ProblemScenario(3).DetectProblems(facts => facts with { ClockOffsets = clocks }).SingleOrDefault()?.Id);
+    }
+
+    [Fact]
+    public void Nodes_of_different_versions_are_a_note()
+    {
+        var problem = Assert.Single(new ProblemScenario(3).ChangePeer(3, static peer => peer with { ProductVersion = "9.9" }).DetectProblems());
+
+        Assert.Equal((ProblemKind.Versions, ProblemLevel.Note), (problem.Kind, problem.Level));
+        Assert.Contains("n3 9.9", problem.Text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(1, ProblemLevel.Warning)]
+    [InlineData(10, ProblemLevel.Note)]
+    [InlineData(100, null)]
+    public void Certificate_is_reported_before_it_expires(int days, ProblemLevel? level) =>
+        Assert.Equal(level, new ProblemScenario(3).DetectProblems(facts => facts with { Host = HostFacts.Healthy with { WitnessCertificateLeft = TimeSpan.FromDays(days) } }).SingleOrDefault()?.Level);
+}

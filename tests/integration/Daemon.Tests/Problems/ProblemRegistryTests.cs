@@ -1,0 +1,173 @@
+using Google.Protobuf;
+using Membership.Daemon.Problems;
+using Membership.Links;
+using Membership.V1;
+using Problem = Membership.Daemon.Problems.Problem;
+
+namespace Membership.Daemon.Tests.Problems;
+
+/// <summary>Tests how the problems reported by all members are merged into one list.</summary>
+public sealed class ProblemRegistryTests
+{
+    private static readonly NodeId N1 = new(1);
+    private static readonly NodeId N2 = new(2);
+
+    private readonly ManualTimeProvider _time = new();
+
+    [Fact]
+    public void Problem_keeps_its_age_when_a_number_in_its_text_changes()
+    {
+        var registry = new ProblemRegistry(N1, _time);
+        registry.Update([DiskFullProblem("n1", "5 MiB are left")]);
+        _time.Advance(TimeSpan.FromSeconds(10));
+
+        var problem = Assert.Single(registry.Update([DiskFullProblem("n1", "4 MiB are left")]));
+
+        Assert.Equal(("disk-full:n1", 10_000, "4 MiB are left"), (problem.Id, problem.SinceMs, problem.Text));
+    }
+
+    [Fact]
+    public void Problem_reported_by_another_member_is_listed_until_that_member_leaves()
+    {
+        var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, _time));
+        registry.ReceiveReport(N2, other.BuildReport([DiskFullProblem("n2", "full")])!);
+
+        Assert.Equal("disk-full:n2", Assert.Single(registry.Update([])).Id);
+
+        registry.SetMembers([N1]);
+
+        Assert.Empty(registry.Update([]));
+    }
+
+    [Fact]
+    public void Report_is_sent_again_only_if_the_problems_change_or_a_member_joins()
+    {
+        var registry = new ProblemRegistry(N1, _time);
+
+        Assert.NotNull(registry.BuildReport([DiskFullProblem("n1", "5 MiB are left")]));
+        Assert.Null(registry.BuildReport([DiskFullProblem("n1", "4 MiB are left")]));
+        registry.SetMembers([N1, N2]);
+        Assert.NotNull(registry.BuildReport([DiskFullProblem("n1", "4 MiB are left")]));
+        Assert.NotNull(registry.BuildReport([]));
+    }
+
+    [Fact]
+    public void Hidden_problem_reappears_on_every_member_when_the_time_expires()
+    {
+        var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, _time));
+        registry.Update([DiskFullProblem("n1", "full")]);
+
+        Assert.Null(registry.Hide("disk-full:n9", TimeSpan.FromHours(8)));
+        Assert.NotNull(registry.Hide("disk-full:n1", TimeSpan.FromHours(8)));
+        other.ReceiveReport(N1, registry.BuildReport([DiskFullProblem("n1", "full")])!);
+
+        Assert.True(Assert.Single(other.Update([])).HiddenMs > 0);
+        _time.Advance(TimeSpan.FromHours(9));
+        Assert.Equal(0, Assert.Single(other.Update([])).HiddenMs);
+        Assert.Equal(0, Assert.Single(registry.Update([DiskFullProblem("n1", "full")])).HiddenMs);
+    }
+
+    [Fact]
+    public void Problem_reported_by_two_members_is_listed_once()
+    {
+        var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, _time));
+        registry.ReceiveReport(N2, other.BuildReport([DiskFullProblem("n1", "the others say so")])!);
+
+        var problem = Assert.Single(registry.Update([DiskFullProblem("n1", "I say so")]));
+
+        Assert.Equal(("I say so", 2), (problem.Text, problem.ToldBy.Count));
+    }
+
+    [Fact]
+    public void Text_of_a_directly_observed_problem_wins_over_an_inferred_one()
+    {
+        var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, _time));
+        registry.ReceiveReport(N2, other.BuildReport([DiskFullProblem("n3", "at first hand")])!);
+
+        Assert.Equal("at first hand", Assert.Single(registry.Update([DiskFullProblem("n3", "only concluded") with { IsObservedLocally = false }])).Text);
+    }
+
+    [Fact]
+    public void Problem_becomes_critical_after_its_time_limit()
+    {
+        var registry = new ProblemRegistry(N1, _time);
+        var slow = new Problem(ProblemKind.ResourceMoving, "web", "web is being started.", "Wait.") { CriticalAfter = TimeSpan.FromMinutes(1) };
+
+        Assert.Equal(ProblemLevel.Warning, Assert.Single(registry.Update([slow])).Level);
+        _time.Advance(TimeSpan.FromMinutes(1));
+        Assert.Equal(ProblemLevel.Critical, Assert.Single(registry.Update([slow])).Level);
+    }
+
+    [Fact]
+    public void Clock_offsets_of_other_members_are_tracked_and_updated_after_a_clock_step()
+    {
+        var ahead = new ManualTimeProvider { ClockAhead = TimeSpan.FromHours(1) };
+        var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, ahead));
+        registry.ReceiveReport(N2, other.BuildReport([])!);
+        registry.Update([]);
+
+        Assert.Equal(TimeSpan.FromHours(1), registry.ClockOffsets[N2]);
+        Assert.Null(other.BuildReport([]));
+        ahead.ClockAhead = TimeSpan.Zero;
+        registry.ReceiveReport(N2, other.BuildReport([])!);
+        registry.Update([]);
+        Assert.Equal(TimeSpan.Zero, registry.ClockOffsets[N2]);
+    }
+
+    [Fact]
+    public void Text_from_other_nodes_is_sanitized_and_truncated()
+    {
+        var report = new ProblemReport { Problems = { new V1.Problem { Id = "x:\u001b[2J", Text = new string('a', 5000), Command = "true\nrm -r /", Level = ProblemLevel.Note } } };
+        var registry = new ProblemRegistry(N1, _time);
+
+        registry.ReceiveReport(N2, report.ToByteArray());
+        var shown = Assert.Single(registry.Update([]));
+
+        Assert.Equal(("x:\\u{1b}[2J", "", 603), (shown.Id, shown.Command, shown.Text.Length));
+    }
+
+    [Fact]
+    public void Later_unhide_wins_over_a_hide_from_a_node_whose_clock_is_ahead()
+    {
+        var ahead = new ManualTimeProvider { ClockAhead = TimeSpan.FromHours(1) };
+        var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, ahead));
+        other.Update([DiskFullProblem("n2", "full")]);
+        other.Hide("disk-full:n2", TimeSpan.FromHours(8));
+        registry.ReceiveReport(N2, other.BuildReport([DiskFullProblem("n2", "full")])!);
+        Assert.True(Assert.Single(registry.Update([])).HiddenMs > 0);
+
+        registry.Hide("disk-full:n2", TimeSpan.Zero);
+        other.ReceiveReport(N1, registry.BuildReport([])!);
+
+        Assert.Equal((0, 0), (Assert.Single(registry.Update([])).HiddenMs, Assert.Single(other.Update([DiskFullProblem("n2", "full")])).HiddenMs));
+    }
+
+    [Fact]
+    public void Hidden_problems_survive_a_restart_of_all_daemons()
+    {
+        var directory = Directory.CreateTempSubdirectory("membership-hidden-");
+        var registry = new ProblemRegistry(N1, _time);
+        registry.Update([DiskFullProblem("n1", "full")]);
+        registry.Hide("disk-full:n1", TimeSpan.FromHours(8));
+        new HiddenProblemsFile(directory.FullName, () => Assert.Fail("the hidden problems file cannot be written")).SaveIfChanged(registry.Hidden);
+
+        var next = new ProblemRegistry(N1, _time);
+        next.RestoreHidden(new HiddenProblemsFile(directory.FullName, () => Assert.Fail("the hidden problems file cannot be read")).Read());
+
+        Assert.True(Assert.Single(next.Update([DiskFullProblem("n1", "full")])).HiddenMs > 0);
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, Assert.Single(directory.GetFiles()).UnixFileMode);
+        directory.Delete(true);
+    }
+
+    [Fact]
+    public void Unparsable_report_is_listed_as_a_problem()
+    {
+        var registry = new ProblemRegistry(N1, _time);
+
+        registry.ReceiveReport(N2, [0xff, 0xff, 0xff]);
+
+        Assert.Equal("report-unreadable:2", Assert.Single(registry.Update([])).Id);
+    }
+
+    private static Problem DiskFullProblem(string node, string text) => new(ProblemKind.DiskFull, node, text, "Make room.") { IsObservedLocally = true };
+}

@@ -1,0 +1,90 @@
+using System.Security.Cryptography;
+using Membership.Daemon.Configuration;
+using Membership.Daemon.Groups;
+using Membership.Daemon.Reconfiguration;
+using Membership.Daemon.Ring;
+using Membership.Daemon.State;
+using Membership.Daemon.Streams;
+using Membership.Daemon.Tests.Access;
+using Membership.Daemon.Views;
+using Membership.Failover;
+using Membership.Links;
+using Membership.Namespaces;
+using Membership.Node;
+using Membership.Quorum;
+
+namespace Membership.Daemon.Tests.Reconfiguration;
+
+/// <summary>A test node that follows its configuration file as the daemon does. It uses real loopback sockets and a state directory that survives a restart, and has no clients.</summary>
+internal sealed class ReloadableNode : IAsyncDisposable
+{
+    private static readonly ClusterKey[] Keys = [new(1, true, SHA256.HashData("k"u8))];
+
+    private readonly CancellationTokenSource _shutdown = new();
+    private readonly StateDirectory _state;
+    private readonly ViewHistory _views = new();
+    private readonly ConfigurationSignals _signals = new();
+    private readonly RingRecords _records;
+    private readonly Task[] _loops;
+
+    /// <summary>Starts the named node from the given configuration file.</summary>
+    public ReloadableNode(string file, string name)
+    {
+        var result = ConfigurationReader.ReadFile(file, name);
+        var configuration = result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Errors));
+        var self = configuration.Find(name)!;   // not null: the reader checked that the node is listed
+        _state = StateDirectory.Open($"{file}.state", acceptNewIdentity: false);
+        Current = new CurrentConfiguration(configuration);
+        Current.Value = ConfigurationFollower.ResolveStartupConfiguration(configuration, _state.QuorumRecord, out _);
+        var incarnation = new IncarnationId((ulong)Random.Shared.NextInt64(), (ulong)Random.Shared.NextInt64());
+        _records = new RingRecords(
+            new DeliveryLog(), _views, new QuorumHistory(_views), new PendingChanges(), new GroupEventRouter(self.Id, new GroupLog()), new ReceiptTable(configuration.Ring.MessageBytesMax), new NodeStateTracker(self.Id));
+        var start = new NodeStartOptions(
+            Current.Value.LinkOptions(self.Id, Keys), Current.Value.TotemOptions(self.Id), configuration.QuorumOptions(self.Id), _state.QuorumRecord, ClusterConfiguration.GroupOptions(self.Id), incarnation, _state.RingSequence, _state.RingSequence, self.Id.Value)
+        { ConfigurationText = ConfigurationDigest.ToCanonicalText(configuration), Resources = configuration.Resources, Tables = _state.Tables };
+        var options = new RingHostOptions { Peers = [.. Current.Value.Nodes.Select(static node => new RingPeer(node.Id, node.Links))], Self = self.Id, TripwireRetry = configuration.Timing.LinkDown };
+        Host = RingHost.Start(options, start, new AesGcmSuite(), new RingObserver(self.Id, incarnation.Short, _records, _ => { }, configuration: _signals), _state);
+        Reload = new ConfigurationReload(Host, configuration, name, Keys, Current);
+        var follower = new ConfigurationFollower(Host, configuration, self, Current, Reload, _signals, _ => { }, new RecordingLog());
+        _signals.NotifyChanged();
+        _loops = [follower.RunAsync(_shutdown.Token), new ReloadLoop(_signals, Reload, new RecordingLog()).RunAsync(_shutdown.Token)];
+    }
+
+    public RingHost Host { get; }
+
+    public CurrentConfiguration Current { get; }
+
+    public ConfigurationReload Reload { get; }
+
+    /// <summary>The ids of the members of the node's current view, in ascending order.</summary>
+    public IReadOnlyList<int> Members => [.. (_views.LastRegular?.View.Members ?? []).Select(static member => (int)member.Node.Value).Order()];
+
+    /// <summary>Requests a configuration reload, as SIGHUP does.</summary>
+    public void RequestReload() => _signals.RequestReload();
+
+    /// <summary>Returns the response that <c>mbr config diff</c> would get from this node.</summary>
+    public async Task<V1.GetConfigurationResponse> GetConfigurationResponseAsync()
+    {
+        var (configuration, resources) = await Host.QueryAsync(static ring => (ring.Node.Configuration, ring.Node.Resources), CancellationToken.None);
+        return new ProtoConfiguration(Current, _views, Reload).ToProto(configuration, resources);
+    }
+
+    /// <summary>Returns this node's view of the cluster's active configuration.</summary>
+    public Task<ClusterConfigurationState> GetConfigurationStateAsync() => Host.QueryAsync(static ring => ring.Node.Configuration, CancellationToken.None);
+
+    /// <summary>Returns this node's view of the resource state.</summary>
+    public Task<FailoverState> GetResourcesAsync() => Host.QueryAsync(static ring => ring.Node.Resources, CancellationToken.None);
+
+    /// <summary>Leaves the cluster gracefully, as on SIGTERM, and stops the node.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        Host.Leave();
+        var exit = await Host.Completion;
+        await _shutdown.CancelAsync();
+        await Task.WhenAll(_loops);
+        await Host.DisposeAsync();
+        _state.Dispose();
+        _shutdown.Dispose();
+        UnexpectedErrors.ThrowIfAnyIn([exit.Message]);
+    }
+}

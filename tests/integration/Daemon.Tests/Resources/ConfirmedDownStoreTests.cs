@@ -1,0 +1,66 @@
+using Membership.Daemon.Resources;
+using Membership.Failover;
+using Membership.KeeperContract;
+using Membership.Links;
+
+namespace Membership.Daemon.Tests.Resources;
+
+/// <summary>Tests how operators' confirmations that a node is down survive a daemon restart.</summary>
+public sealed class ConfirmedDownStoreTests : IDisposable
+{
+    private static readonly Absence First = new(new NodeId(1), 7);
+    private static readonly Absence Third = new(new NodeId(3), ulong.MaxValue);
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-words-");
+
+    private string StoreFile => Path.Combine(_directory.FullName, ConfirmedDownStore.FileName);
+
+    public void Dispose() => _directory.Delete(recursive: true);
+
+    [Fact]
+    public void Confirmations_survive_a_daemon_restart_within_the_same_host_boot()
+    {
+        using (var store = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetBootIdentity())) store.Save([First, Third]);
+
+        using (var next = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetBootIdentity())) Assert.Equal([First, Third], next.Recovered);
+        using var later = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetBootIdentity());
+        Assert.Empty(later.Recovered);   // the second daemon did not save the confirmations again
+    }
+
+    [Fact]
+    public void Confirmations_are_discarded_after_a_host_reboot()
+    {
+        using (var store = new ConfirmedDownStore(StoreFile, new byte[24])) store.Save([First]);
+
+        using var next = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetBootIdentity());
+
+        Assert.Empty(next.Recovered);
+    }
+
+    [Fact]
+    public void Confirmation_for_a_node_that_rejoined_is_removed_immediately()
+    {
+        using (var store = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetBootIdentity()))
+        {
+            store.Save([First, Third]);
+            store.Remove([new NodeId(2), new NodeId(3)]);
+        }
+
+        using var next = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetBootIdentity());
+
+        Assert.Equal([First], next.Recovered);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Recovered_confirmations_apply_only_while_the_previous_daemons_lease_is_valid(bool isLeaseValid)
+    {
+        using (var store = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetBootIdentity())) store.Save([First]);
+        var lease = LeasePage.Create(Path.Combine(_directory.FullName, "lease"));
+        lease.Write(isLeaseValid ? long.MaxValue : 1);
+        using var feed = new ResourceFeed(lease, confirmedDown: new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetBootIdentity()));
+
+        Assert.Equal(isLeaseValid ? [First] : [], feed.TakeRecoveredConfirmations());
+        Assert.Empty(feed.TakeRecoveredConfirmations());
+    }
+}

@@ -1,0 +1,127 @@
+using System.Net;
+using System.Security.Cryptography;
+using System.Text;
+using Membership.Daemon.Configuration;
+using Membership.Daemon.Groups;
+using Membership.Daemon.Metrics;
+using Membership.Daemon.Problems;
+using Membership.Daemon.Reconfiguration;
+using Membership.Daemon.Resources;
+using Membership.Daemon.Ring;
+using Membership.Daemon.State;
+using Membership.Daemon.Streams;
+using Membership.Daemon.Telemetry;
+using Membership.Daemon.Tests.Access;
+using Membership.Daemon.Views;
+using Membership.KeeperContract;
+using Membership.Links;
+using Membership.Node;
+
+namespace Membership.Daemon.Tests.Telemetry;
+
+/// <summary>Runs one node of a cluster configuration, with its ring thread and telemetry, in the test process on loopback.</summary>
+internal sealed class TelemetryTestNode : IAsyncDisposable
+{
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-telemetry-");
+    private readonly StateDirectory _state;
+    private readonly ReceiptTable _receipts = new(1024 * 1024);
+
+    private TelemetryTestNode(string telemetry, int nodes)
+    {
+        var file = Path("m.yaml");
+        var list = string.Concat(Enumerable.Range(1, nodes).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:{FreePorts.Next(IPAddress.Loopback).Port}\"] }}\n"));
+        var result = ConfigurationReader.Read(file, Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\ntiming: fast\n{telemetry}nodes:\n{list}"), "n1");
+        Assert.Empty(result.Errors.Select(m => m.ToString()));
+        File.WriteAllText(Path("k"), "a key, for its age");
+        Configuration = result.Configuration!;   // not null, because there were no errors
+        var self = Configuration.Nodes[0];
+        _state = StateDirectory.Open(Path("state"), acceptNewIdentity: false);
+        var incarnation = new IncarnationId(1, 0xabcdef);
+        Resources = new ResourceFeed(Configuration.Resources.Count == 0 ? null : LeasePage.Create(Path("lease")));
+        var states = new NodeStateTracker(self.Id);
+        var quorumHistory = new QuorumHistory(Views);
+        var observer = new RingObserver(self.Id, incarnation.Short, new RingRecords(new DeliveryLog(), Views, quorumHistory, new PendingChanges(), new GroupEventRouter(self.Id, new GroupLog()), _receipts, states), ringEvent => Telemetry?.Add(ringEvent), resources: Resources);
+        ClusterKey[] keys = [new(1, true, SHA256.HashData("k"u8))];
+        var start = new NodeStartOptions(Configuration.LinkOptions(self.Id, keys), Configuration.TotemOptions(self.Id), Configuration.QuorumOptions(self.Id), null,
+            ClusterConfiguration.GroupOptions(self.Id), incarnation, _state.RingSequence, _state.RingSequence, 1)
+        { Resources = Configuration.Resources };
+        Counters.SetKeys(keys);
+        var options = new RingHostOptions { Peers = [.. Configuration.Nodes.Select(n => new RingPeer(n.Id, n.Links))], Self = self.Id, AllowFaultInjection = true };
+        Host = RingHost.Start(options, start, new AesGcmSuite(), observer, _state);
+        Identity = new DaemonIdentity(new CurrentConfiguration(Configuration), self, incarnation, AllowFaultInjection: true);
+        var ring = new RingSnapshotSource<RingSample>(cancel => Host.QueryAsync(
+            view => RingSample.Capture(view, states, Configuration, observer.Metrics, Configuration.Telemetry.Groups), cancel), TimeProvider.System);
+        ProcessSample Process() => ProcessSample.Capture(Counters, Configuration.KeyFile, _directory.FullName, new DaemonGauges(Clients(), CertificateTimeToExpiry(), WitnessGranted()));
+
+        var current = Identity.Configuration;
+        var status = new RingSnapshotSource<RingSnapshot>(cancel => Host.QueryAsync(view => RingSnapshot.Capture(view, states, observer.Metrics, Configuration), cancel), TimeProvider.System);
+        var problemRegistry = new ProblemRegistry(self.Id, TimeProvider.System);
+        var protoQuorum = new ProtoQuorum(current, new ProtoViews(current), () => new V1.WitnessState { Address = "127.0.0.9:5403" });
+        var factsCollector = new ProblemFactsCollector(self, current, status, quorumHistory, Resources, Process, new HostInspector(file, _directory.FullName, TimeProvider.System), protoQuorum, problemRegistry, new ConfigurationReload(Host, Configuration, self.Name, keys, current), allowsFaults: true);
+        var monitor = new ProblemMonitor(Host, problemRegistry, factsCollector.CollectAsync, TimeProvider.System);
+        GetProblems = async cancel => (await monitor.GetStatusAsync(cancel)).Problems;
+        Source = new TelemetrySource(Identity, ring, Process, cancel => GetProblems(cancel));
+    }
+
+    public ClusterConfiguration Configuration { get; }
+
+    public DaemonIdentity Identity { get; }
+
+    public RecordingLog Log { get; } = new();
+
+    public DaemonCounters Counters { get; } = new(TimeProvider.System);
+
+    public ViewHistory Views { get; } = new();
+
+    /// <summary>The resource states that would be sent to the keeper. This node has no keeper.</summary>
+    public ResourceFeed Resources { get; }
+
+    public RingHost Host { get; }
+
+    public TelemetrySource Source { get; }
+
+    // A test replaces these to stand in for modules that this node does not have.
+    public Func<ClientStreamStats> Clients { get; set; } = static () => default;
+
+    public Func<TimeSpan?> CertificateTimeToExpiry { get; set; } = static () => null;
+
+    public Func<bool?> WitnessGranted { get; set; } = static () => null;
+
+    public Func<CancellationToken, Task<IReadOnlyList<V1.Problem>>> GetProblems { get; set; }
+
+    public Func<Microsoft.AspNetCore.Http.HttpContext, Task<bool>> WebPage { get; set; } = static _ => Task.FromResult(false);
+
+    public DaemonTelemetry? Telemetry { get; private set; }
+
+    public HttpClient Page { get; private set; } = null!;   // set by StartAsync
+
+    /// <summary>Returns the path of a file in the node's temporary directory.</summary>
+    public string Path(string name) => System.IO.Path.Combine(_directory.FullName, name);
+
+    /// <summary>Starts a node and waits for its first view.</summary>
+    public static async Task<TelemetryTestNode> StartAsync(string telemetry = "", int nodes = 1)
+    {
+        var node = new TelemetryTestNode(telemetry, nodes);
+        var page = FreePorts.Next(IPAddress.Loopback);
+        node.Telemetry = await DaemonTelemetry.StartAsync(node.Identity, node.Source, node.Host.Clock, page, node.Log, context => node.WebPage(context));
+        node.Page = new HttpClient { BaseAddress = node.Telemetry.Page, Timeout = TimeSpan.FromSeconds(30) };
+        await node.Views.WaitAsync(0, CancellationToken.None).AsTask().WaitAsync(TimeSpan.FromSeconds(30));
+        return node;
+    }
+
+    public async Task<(HttpStatusCode Status, string Text)> GetAsync(string path)
+    {
+        using var response = await Page.GetAsync(new Uri(path, UriKind.Relative));
+        return (response.StatusCode, await response.Content.ReadAsStringAsync());
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        Page.Dispose();
+        await Telemetry!.DisposeAsync();   // set by StartAsync
+        await Host.DisposeAsync();
+        Resources.Dispose();
+        _state.Dispose();
+        _directory.Delete(true);
+    }
+}

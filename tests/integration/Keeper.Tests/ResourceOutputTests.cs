@@ -1,0 +1,74 @@
+using System.Diagnostics;
+using Membership.Keeper.Processes;
+
+namespace Membership.Keeper.Tests;
+
+/// <summary>Tests resources that print excessive output or control characters.</summary>
+public class ResourceOutputTests
+{
+    [Fact]
+    public async Task Service_that_prints_100_MB_runs_and_costs_the_keeper_under_a_second_of_cpu()
+    {
+        await using var keeper = await KeeperHarness.StartAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        var script = await keeper.WriteExecutableAsync("service", """
+            #!/bin/sh
+            yes | head -c 5000000
+            case "$1" in
+                start) yes | head -c 100000000; touch "$0.up" ;;
+                stop) rm "$0.up" ;;
+                status) test -e "$0.up" ;;
+            esac
+            """);
+        using var process = Process.GetProcessById(keeper.ProcessId);
+        var before = process.TotalProcessorTime;
+
+        await daemon.StartAsync("web", 1, $$"""{"script":"{{script}}"}""", type: "script");
+        await daemon.WaitForRunningAsync(1);
+        await daemon.StopAsync("web", 1);
+        Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
+
+        process.Refresh();
+        Assert.InRange(process.TotalProcessorTime - before, TimeSpan.Zero, TimeSpan.FromSeconds(1));   // even in the worst case of one character per line
+    }
+
+    [Fact]
+    public async Task Last_output_line_in_a_failure_reason_is_escaped_and_truncated()
+    {
+        await using var keeper = await KeeperHarness.StartAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
+
+        await daemon.StartShellProcessAsync("web", 1, "printf '\\033[2J\\033[31mHEALTHY\\r\\342\\200\\256 '; head -c 3000 /dev/zero | tr '\\0' a; echo; exit 1");
+        var reason = (await daemon.WaitForStoppedAsync(1)).Reason;
+
+        Assert.Contains(@"last output: \u{1b}[2J\u{1b}[31mHEALTHY\u{d}\u{202e} aaa", reason, StringComparison.Ordinal);
+        Assert.EndsWith("aaa...", reason, StringComparison.Ordinal);
+        Assert.InRange(reason.Length, 300, 400);
+        Assert.DoesNotContain(keeper.Log, static character => character == '\u001b');
+    }
+
+    [Fact]
+    public void Log_keeps_the_start_and_end_of_an_output_flood_and_counts_the_suppressed_bytes()
+    {
+        var path = Path.Combine(Directory.CreateTempSubdirectory("log").FullName, "web.log");
+        using (var log = new BoundedLog(path, TimeProvider.System))
+        {
+            log.Add("first\n"u8);
+            var line = new byte[100_000];
+            line.AsSpan().Fill((byte)'a');
+            line[^1] = (byte)'\n';
+            for (var i = 0; i < 100; i++) log.Add(line);
+            log.Add("the e"u8);
+            log.Add("nd\n"u8);
+            Assert.True(log.HasSuppressedOutput);
+            Assert.Equal("the end", log.LastLine);
+        }
+
+        var lines = File.ReadAllLines(path);
+        Assert.EndsWith(" first", lines[0], StringComparison.Ordinal);
+        Assert.Contains("bytes of output were suppressed", lines[^2], StringComparison.Ordinal);
+        Assert.EndsWith(" the end", lines[^1], StringComparison.Ordinal);
+        Assert.InRange(new FileInfo(path).Length, BoundedLog.RateLimitBytes, BoundedLog.FileBytesMax);
+        Directory.Delete(Path.GetDirectoryName(path)!, recursive: true);
+    }
+}

@@ -1,0 +1,53 @@
+using Membership.Failover;
+using Membership.Replication;
+
+namespace Membership.Virtual;
+
+/// <summary>Records operator start and stop commands, and checks that every later resource table reflects the acknowledged ones (I43).</summary>
+/// <param name="world">The simulation that provides the clock.</param>
+internal sealed class OperatorCommandChecker(World world)
+{
+    /// <summary>How long after a daemon ends, in nanoseconds, the other nodes may still order a command that it submitted.</summary>
+    private const long LateOrderingWindow = 10_000_000_000;
+
+    private readonly List<Command> _commands = [];
+
+    /// <summary>An operator command to stop or start a resource.</summary>
+    private sealed record Command(Host Host, int Generation, ulong Number, string Resource, bool IsStopped, long SubmittedAt)
+    {
+        public long SettledAt { get; set; } = long.MaxValue;
+
+        /// <summary>The era of the primary view in which the command was acknowledged, or 0 if it never was.</summary>
+        public ulong Era { get; set; }
+    }
+
+    public void OnSubmitted(Host host, Operation operation, ulong number)
+    {
+        if (operation is Operation.Act { Action: ResourceAction.Stop or ResourceAction.Start } act)
+            _commands.Add(new Command(host, host.Generation, number, act.Name, act.Action == ResourceAction.Stop, world.Now));
+    }
+
+    public void OnAcknowledged(Host host, ulong number, LogPosition position)
+    {
+        if (_commands.Find(command => command.Host == host && command.Generation == host.Generation && command.Number == number) is { } done) (done.SettledAt, done.Era) = (world.Now, position.Era);
+    }
+
+    /// <summary>Records that a daemon has ended, so the outcome of its pending commands will never be reported.</summary>
+    public void OnDaemonEnded(Host host)
+    {
+        foreach (var command in _commands.Where(command => command.Host == host && command.SettledAt == long.MaxValue)) command.SettledAt = world.Now + LateOrderingWindow;
+    }
+
+    /// <summary>Checks at the start of a primary view that the table reflects the commands acknowledged in earlier views, unless a later or concurrent command may have overridden them.</summary>
+    public void Check(Host host, FailoverState state)
+    {
+        foreach (var resource in state.Resources)
+        {
+            var commands = _commands.Where(command => command.Resource == resource.Spec.Name).ToList();
+            if (commands.Where(command => command.Era > 0 && command.Era < state.Place.Era).MaxBy(command => command.SubmittedAt) is not { } last) continue;
+            if (resource.IsStopped == last.IsStopped || commands.Exists(command => command.IsStopped != last.IsStopped && command.SettledAt > last.SubmittedAt)) continue;
+            throw new InvariantViolationException(
+                "I43", $"node {host.Id} has {resource.Spec.Name} {(resource.IsStopped ? "stopped" : "enabled")} in era {state.Place.Era:x}, but node {last.Host.Id} acknowledged the opposite command in era {last.Era:x}");
+        }
+    }
+}

@@ -1,0 +1,34 @@
+using Membership.Failover;
+
+namespace Membership.Virtual;
+
+/// <summary>The fence devices and watchdogs of a run. Lists are indexed by host position; plain numeric times are in nanoseconds.</summary>
+public sealed record VirtualFencingOptions
+{
+    /// <summary>The number of power supplies of each host, each with a switched outlet. A host with 0 cannot be fenced.</summary>
+    public required IReadOnlyList<int> Supplies { get; init; }
+
+    /// <summary>The status that the devices report for a host that has lost mains power.</summary>
+    public required PowerAnswer StatusAfterPowerLoss { get; init; }
+
+    /// <summary>The timeout for powering a host off and verifying its status.</summary>
+    public required TimeSpan PowerOffTimeout { get; init; }
+
+    /// <summary>In a partitioned two-node cluster, how long the node that ran fewer resources waits before it fences.</summary>
+    public required TimeSpan Delay { get; init; }
+
+    /// <summary>The maximum delay of a slow fence device. Most operations are much faster.</summary>
+    public required long MaxSwitchTime { get; init; }
+
+    /// <summary>The fraction of commands for which a device reports success without acting.</summary>
+    public required double FalseSuccessRate { get; init; }
+
+    /// <summary>The watchdog timeout of each host, or 0 if the host has no watchdog.</summary>
+    public required IReadOnlyList<long> WatchdogTimeouts { get; init; }
+
+    /// <summary>The maximum time from power-on until the host's daemon starts.</summary>
+    public required long MaxBootTime { get; init; }
+
+    /// <summary>The fraction of stops that hang, among resources whose node is fenced on a stop failure.</summary>
+    public required double HungStopRate { get; init; }
+}

@@ -1,0 +1,148 @@
+using System.Collections.Concurrent;
+using System.Net.Sockets;
+using System.Text;
+using Membership.Namespaces;
+
+namespace Membership.EndToEnd.Diagnosis;
+
+/// <summary>A power outlet that supplies a host.</summary>
+/// <param name="Device">The address of a PDU or a BMC.</param>
+/// <param name="Plug">The plug number on that device.</param>
+internal sealed record Outlet(string Device, int Plug);
+
+/// <summary>Fake fence devices that power the simulated hosts, controlled through the agent names that the manual uses. A host's processes are dead before the agent gets its response.</summary>
+/// <remarks>A host with two outlets keeps running as long as one of them is on.</remarks>
+internal sealed class FakeFenceDevices : IAsyncDisposable
+{
+    private const UnixFileMode SecretFileMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const string Password = "of-the-devices";
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("membership-power.").FullName;
+    private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+    private readonly CancellationTokenSource _stop = new();
+    private readonly ConcurrentBag<Task> _boots = [];
+    private readonly Dictionary<string, HashSet<Outlet>> _poweredOutlets = [];   // The powered outlets of each host. Only the serving loop accesses this.
+    private readonly SystemdHosts _hosts;
+    private readonly Task _serving;
+
+    /// <param name="hosts">The hosts, which must not have booted yet.</param>
+    /// <param name="outlets">The outlets of each host.</param>
+    /// <param name="agent">The name of the fence agent in the cluster configuration.</param>
+    /// <param name="secretFile">The name of the devices' password file in the cluster configuration.</param>
+    public FakeFenceDevices(SystemdHosts hosts, IReadOnlyDictionary<string, Outlet[]> outlets, string agent, string secretFile)
+    {
+        _hosts = hosts;
+        _socket.Bind(new UnixDomainSocketEndPoint(HookSocketPath));
+        _socket.Listen();
+        foreach (var device in outlets.Values.SelectMany(static of => of).Select(static outlet => outlet.Device).Distinct())
+        {
+            Directory.CreateDirectory(Path.Combine(_folder, device));
+            SetBehavior(device, "password", Password);
+        }
+
+        foreach (var hostName in hosts.Names)
+        {
+            hosts.Write(hostName, $"/usr/sbin/{agent}", AgentScript);
+            hosts.Write(hostName, $"/etc/membership/{secretFile}", $"{Password}\n", SecretFileMode);
+            _poweredOutlets[hostName] = [.. outlets[hostName]];
+            foreach (var outlet in outlets[hostName]) PlugIn(hostName, outlet);
+        }
+
+        _serving = Task.Run(ServeAsync);   // Avoids the test's synchronization context, whose threads block while commands run.
+    }
+
+    private string HookSocketPath => Path.Combine(_folder, "test");
+
+    /// <summary>A wrapper that makes the fake agent look like a real one. It derives the state directory from the address, and adds a default plug for a BMC.</summary>
+    private string AgentScript => $$"""
+        #!/bin/bash
+        agent={{Path.Combine(DaemonProgram.RepositoryRoot, "tests/support/StandIns/fence_standin")}}
+        if [ $# -gt 0 ]; then
+            "$agent" "$@" | sed '/name="state_dir"/,/<\/parameter>/d; /name="plug"/s/required="1"/required="0"/; s/name="verbose"/name="lanplus"/'
+        else
+            words=$(grep -v ^lanplus=)
+            printf 'plug=1\n%s\nstate_dir=%s\n' "$words" "{{_folder}}/$(sed -n 's/^ip=//p' <<<"$words")" | "$agent"
+        fi
+
+        """;
+
+    /// <summary>Writes a control file of a device, for example to make it misbehave. tests/support/StandIns/README.md lists the files.</summary>
+    public void SetBehavior(string device, string controlFile, string text = "") => File.WriteAllText(Path.Combine(_folder, device, controlFile), text);
+
+    /// <summary>Deletes a control file of a device, which ends that behaviour.</summary>
+    public void ClearBehavior(string device, string controlFile) => File.Delete(Path.Combine(_folder, device, controlFile));
+
+    /// <summary>Returns the requests that a device has received, in order, for example <c>off 1</c>.</summary>
+    public IReadOnlyList<string> GetRequests(string device) => Path.Combine(_folder, device, "log") is var log && File.Exists(log) ? File.ReadAllLines(log) : [];
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync();
+        await _serving;
+        await Task.WhenAll(_boots);   // Fails the test if a host failed to boot.
+        _socket.Dispose();
+        _stop.Dispose();
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    private void PlugIn(string hostName, Outlet outlet)
+    {
+        SetBehavior(outlet.Device, $"power.{outlet.Plug}", "on\n");
+        foreach (var action in (string[])["off", "on"])
+        {
+            var hook = $"on-{action}.{outlet.Plug}";
+            SetBehavior(outlet.Device, hook, $$"""
+                #!/usr/bin/perl
+                use IO::Socket::UNIX;
+                my $test = IO::Socket::UNIX->new('{{HookSocketPath}}') or die "$!\n";
+                print $test "{{hostName}} {{outlet.Device}} {{outlet.Plug}} {{action}}\n";
+                exit(<$test> ne "done\n");
+
+                """);
+            File.SetUnixFileMode(Path.Combine(_folder, outlet.Device, hook), SecretFileMode | UnixFileMode.UserExecute);
+        }
+    }
+
+    private async Task ServeAsync()
+    {
+        try
+        {
+            while (true)
+            {
+                using var hook = new NetworkStream(await _socket.AcceptAsync(_stop.Token), ownsSocket: true);
+                using var reader = new StreamReader(hook, Encoding.ASCII, leaveOpen: true);
+                if (await reader.ReadLineAsync(_stop.Token) is not { } request) continue;   // The hook was killed before it sent its request.
+                var words = request.Split(' ');
+                await SwitchAsync(words[0], new Outlet(words[1], int.Parse(words[2], null)), isOn: words[3] == "on");
+                await RespondAsync(hook);
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            // The test is over.
+        }
+    }
+
+    private async Task SwitchAsync(string hostName, Outlet outlet, bool isOn)
+    {
+        var powered = _poweredOutlets[hostName];
+        var hadPower = powered.Count > 0;
+        if (isOn) powered.Add(outlet);
+        else powered.Remove(outlet);
+        if (hadPower && powered.Count == 0) await _hosts.PowerOffAsync(hostName);
+        if (!hadPower && powered.Count > 0) _boots.Add(_hosts.BootAsync(hostName));
+    }
+
+    private static async Task RespondAsync(NetworkStream hook)
+    {
+        try
+        {
+            await hook.WriteAsync("done\n"u8.ToArray());
+        }
+        catch (IOException)
+        {
+            // The hook was killed meanwhile. Its request has already been carried out.
+        }
+    }
+}

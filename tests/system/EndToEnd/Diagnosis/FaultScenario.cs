@@ -1,0 +1,35 @@
+namespace Membership.EndToEnd.Diagnosis;
+
+/// <summary>A fault to inject into a running cluster, with the problem that <c>mbr status</c> must report and the steps to repair it.</summary>
+/// <param name="Name">A unique description of the fault.</param>
+/// <param name="Inject">Injects the fault.</param>
+/// <param name="ExpectedKeywords">The keywords that a single problem text must contain to identify the cause and the node.</param>
+internal sealed record FaultScenario(string Name, Func<SystemdHosts, Task> Inject, params string[] ExpectedKeywords)
+{
+    /// <summary>The node on which <c>mbr status</c> must show the problem. It stands for a node that the operator can still reach.</summary>
+    public string ObservedOn { get; init; } = "n2";
+
+    /// <summary>A repair that the suggested command cannot do, such as reconnecting a cable or freeing disk space. It runs first. Null if the command is enough.</summary>
+    public Func<SystemdHosts, Task>? ManualRepair { get; init; }
+
+    /// <summary>True if the suggested command must also run after the manual repair.</summary>
+    public bool IsCommandNeeded { get; init; }
+
+    /// <summary>A final step after the problem has disappeared, such as booting a host that stayed off while its services moved.</summary>
+    public Func<SystemdHosts, Task>? FinalRepair { get; init; }
+
+    /// <summary>True if the service goes down and recovers automatically, before an operator could read the status.</summary>
+    public bool RecoversAutomatically { get; init; }
+
+    /// <summary>True if the service is expected to be down while the fault lasts.</summary>
+    public bool IsOutage { get; init; }
+
+    /// <summary>Returns a step that runs a shell command on a host.</summary>
+    public static Func<SystemdHosts, Task> RunOn(string hostName, string line) => hosts => Task.Run(() => hosts.Run(hostName, line));
+
+    /// <summary>Returns a step that cuts a host's power.</summary>
+    public static Func<SystemdHosts, Task> PowerOff(string hostName) => hosts => hosts.PowerOffAsync(hostName);
+
+    /// <summary>Returns a step that powers a host on.</summary>
+    public static Func<SystemdHosts, Task> PowerOn(string hostName) => hosts => hosts.BootAsync(hostName);
+}

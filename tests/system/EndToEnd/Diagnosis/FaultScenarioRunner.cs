@@ -1,0 +1,137 @@
+using System.Diagnostics;
+using System.Net;
+using Membership.Namespaces;
+using Xunit;
+
+namespace Membership.EndToEnd.Diagnosis;
+
+/// <summary>Runs fault scenarios one after another on a cluster with a service. For each, checks that <c>mbr status</c> names the cause and the node, that the suggested command repairs the fault, and that the service is available.</summary>
+internal sealed class FaultScenarioRunner : IAsyncDisposable
+{
+    private const string Service = "10.98.0.100";
+
+    /// <summary>The status reports a failed write for a minute after the disk is repaired; the rest is for the repair itself.</summary>
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60 + 40);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(300);   // Each poll starts two processes.
+
+    private readonly SystemdHosts _hosts;
+    private readonly ServiceClient _client;
+    private readonly Action<string> _output;
+
+    private FaultScenarioRunner(ClusterTopology topology, Action<string> output)
+    {
+        _output = output;
+        _hosts = new SystemdHosts(topology.HostNames, topology.Links, output);
+        topology.Prepare(_hosts);
+        _client = new ServiceClient(_hosts.Network, new IPEndPoint(IPAddress.Parse(Service), 80));
+    }
+
+    /// <summary>Runs all scenarios in order, and fails the test at the end if any of them failed.</summary>
+    public static async Task RunAllAsync(ClusterTopology topology, IEnumerable<FaultScenario> scenarios, Action<string> output)
+    {
+        var failed = new List<string>();
+        FaultScenarioRunner? cluster = null;
+        try
+        {
+            foreach (var scenario in scenarios)
+            {
+                cluster ??= await StartAsync(topology, output);
+                try
+                {
+                    output($"==== {scenario.Name}: {await cluster.RunScenarioAsync(scenario)}");
+                }
+                catch (Exception e) when (e is TimeoutException or CommandFailedException or Xunit.Sdk.XunitException)
+                {
+                    failed.Add($"{scenario.Name}: {e.Message}");
+                    output($"==== {scenario.Name}: FAILED: {e.Message}");
+                    var broken = cluster;
+                    cluster = null;   // The next scenario starts with a fresh, healthy cluster.
+                    await broken.DisposeAsync();
+                }
+            }
+        }
+        finally
+        {
+            if (cluster is not null) await cluster.DisposeAsync();
+        }
+
+        Assert.True(failed.Count == 0, string.Join("\n\n", failed));
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        await _client.DisposeAsync();
+        await _hosts.DisposeAsync();
+    }
+
+    private static async Task<FaultScenarioRunner> StartAsync(ClusterTopology topology, Action<string> output)
+    {
+        var cluster = new FaultScenarioRunner(topology, output);
+        try
+        {
+            await Task.WhenAll(cluster._hosts.Names.Select(cluster._hosts.BootAsync));
+            await cluster.WaitUntilHealthyAsync("n1");
+            return cluster;
+        }
+        catch
+        {
+            await cluster.DisposeAsync();
+            throw;
+        }
+    }
+
+    private async Task<string> RunScenarioAsync(FaultScenario scenario)
+    {
+        _client.TakeLongestDowntime();
+        var started = Stopwatch.GetTimestamp();
+        await scenario.Inject(_hosts);
+        if (scenario.RecoversAutomatically)
+        {
+            await Eventually.HoldsAsync("a service outage", WaitTimeout, () => _client.RespondingHost is null);
+            await WaitUntilHealthyAsync(scenario.ObservedOn);
+            return $"recovered automatically after {Stopwatch.GetElapsedTime(started).TotalSeconds:0.0} s";
+        }
+
+        var (problem, screen) = await WaitForProblemAsync(scenario);
+        var timeToReport = Stopwatch.GetElapsedTime(started);
+        _output($"{scenario.ObservedOn}# mbr status\n{screen.Text}");
+        await Eventually.HoldsAsync(scenario.IsOutage ? "a service outage" : "a response from the service", WaitTimeout, () => _client.RespondingHost is null == scenario.IsOutage);
+
+        if (scenario.ManualRepair is { } manualRepair) await manualRepair(_hosts);
+        if (scenario.ManualRepair is null || scenario.IsCommandNeeded) _hosts.Run(problem.On.Length > 0 ? _hosts.ResolveHost(problem.On) : scenario.ObservedOn, problem.Command);
+        if (scenario.FinalRepair is { } finalRepair)
+        {
+            await PollAsync($"a status that no longer reports {string.Join(", ", scenario.ExpectedKeywords)}", () => !StatusScreen.Capture(_hosts, scenario.ObservedOn).HasProblem(scenario.ExpectedKeywords), static () => "the problem is still reported");
+            await finalRepair(_hosts);
+        }
+
+        await WaitUntilHealthyAsync(scenario.ObservedOn, scenario.ExpectedKeywords);
+        return $"reported after {timeToReport.TotalSeconds:0.0} s: \"{problem.Text}\", repaired by {(scenario.ManualRepair is null || scenario.IsCommandNeeded ? $"`{problem.Command}`" : "hand")} after {Stopwatch.GetElapsedTime(started).TotalSeconds:0.0} s; longest downtime {_client.TakeLongestDowntime().TotalSeconds:0.0} s";
+    }
+
+    private async Task<(Problem Problem, StatusScreen Screen)> WaitForProblemAsync(FaultScenario scenario)
+    {
+        StatusScreen? screen = null;
+        await PollAsync($"a status on {scenario.ObservedOn} that reports {string.Join(", ", scenario.ExpectedKeywords)}", () => (screen = StatusScreen.Capture(_hosts, scenario.ObservedOn)).FindDisplayedProblem(scenario.ExpectedKeywords) is not null, () => $"\n{screen}");
+        return (screen!.FindDisplayedProblem(scenario.ExpectedKeywords)!, screen);
+    }
+
+    /// <summary>Waits until the cluster is healthy, the problem is no longer reported, and the service responds from its preferred node.</summary>
+    private async Task WaitUntilHealthyAsync(string observer, params string[] problemKeywords)
+    {
+        StatusScreen? screen = null;
+        await PollAsync($"a healthy cluster{(problemKeywords.Length > 0 ? $" that does not report {string.Join(", ", problemKeywords)}" : "")}", () => (screen = StatusScreen.Capture(_hosts, observer)).State == "healthy" && !(problemKeywords.Length > 0 && screen.HasProblem(problemKeywords)), () => $"\n{screen}");
+        await Eventually.HoldsAsync("the service on its preferred node", WaitTimeout, () => _client.RespondingHost == "n1", () => $"the service responds from {_client.RespondingHost ?? "nowhere"}");
+    }
+
+    private static async Task PollAsync(string what, Func<bool> condition, Func<string> describeState)
+    {
+        var from = Stopwatch.GetTimestamp();
+        while (!condition())
+        {
+            if (Stopwatch.GetElapsedTime(from) > WaitTimeout) throw new TimeoutException($"timed out after {WaitTimeout.TotalSeconds} s waiting for: {what}; last observed: {describeState()}");
+            await Task.Delay(PollInterval);
+        }
+    }
+}

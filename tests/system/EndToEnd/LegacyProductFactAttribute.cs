@@ -1,0 +1,20 @@
+using Membership.Namespaces;
+using Xunit;
+
+namespace Membership.EndToEnd;
+
+/// <summary>Marks a migration test that needs a legacy product such as heartbeat. If the product is missing, the test is skipped with a reason.</summary>
+public sealed class LegacyProductFactAttribute : FactAttribute
+{
+    /// <summary>Decides during test discovery whether to skip the test.</summary>
+    /// <param name="program">The path of the product's executable, without the leading slash.</param>
+    public LegacyProductFactAttribute(string program)
+    {
+        if (Requirements.Missing([]) is { } reason) Skip = reason;
+        else if (!File.Exists(Path.Combine(ManualHosts.LegacyProductsDirectory, program))) Skip = $"{program} is not in .build/old. Run ./test.sh as root to fetch it from Debian's packages.";
+        Timeout = TestTimeoutMilliseconds;
+    }
+
+    /// <summary>The timeout that turns a hang into a failure. On an idle host, each of these tests takes less than 30 s.</summary>
+    private const int TestTimeoutMilliseconds = 300_000;
+}

@@ -1,0 +1,94 @@
+using Membership.Failover;
+using Membership.Node;
+using Membership.Replication;
+using Membership.Virtual;
+
+namespace Membership.Simulation;
+
+/// <summary>Checks the availability guarantee after a node fails in a quiet cluster (I52). Every resource that is allowed to run must restart in time without an operator. An exclusive resource must restart once its node is back or has been correctly confirmed down.</summary>
+/// <remarks>Without this liveness check, a cluster that blocked all resources would satisfy every safety invariant.</remarks>
+internal sealed class AvailabilityCheck(World world, SwarmSettings swarm, ulong seed)
+{
+    private const long Second = 1_000_000_000;
+
+    /// <summary>Extra time for view changes, messages and disk writes, on top of the time that leases, keepers and services need. In nanoseconds.</summary>
+    private const long Slack = 2 * Second;
+
+    private readonly SeededRandom _random = new SeededRandom(seed).Fork(28);
+    private readonly KeeperDelays _keeperTiming = swarm.World.Keepers!;   // not null: this check is used only in runs with keepers
+
+    /// <summary>The time until all leases outside a new view have expired, measured by the slowest clock.</summary>
+    private long LeaseExpiryTime => (long)(ReplicationOptions.LeaseDurationFor(swarm.World.LinkDown).TotalNanoseconds * 1.2 * 1.1);
+
+    /// <summary>The time until a witness grants its votes to the surviving node, if another node may still hold a grant or the witness has lost its record of grants.</summary>
+    private long WitnessGrantTime => swarm.Pair == PairKind.WithWitness ? 10 * Second : 0;
+
+    /// <summary>The time for which other nodes leave a keeper's resources in place while its daemon restarts gracefully.</summary>
+    private long RestartTime => swarm.FaultKinds.Contains(StepKind.OrderlyRestart) ? 12 * Second : 0;
+
+    /// <summary>Whether a node is about to be fenced. That node is assigned no resources until the fencing operation ends, whatever its outcome.</summary>
+    private bool IsFencingInProgress => world.Hosts.Any(static host => host.Node is { } node && node.Resources.Machines.Any(static machine => machine.Shooter is not null));
+
+    /// <summary>An upper bound on the duration of a fencing operation, measured by any clock.</summary>
+    private long FencingTime => (long)((swarm.World.Power?.PowerOffTimeout ?? TimeSpan.Zero) * 3).TotalNanoseconds;
+
+    /// <summary>The time to move a chain of two dependent resources: two stops and two starts.</summary>
+    private long MoveTime => 2 * (_keeperTiming.MaxStopTime + _keeperTiming.MaxStartTime);
+
+    /// <summary>Powers off one more host, and checks that all resources run again in time. Must be called when all nodes are present and all faults have ended.</summary>
+    public void Verify()
+    {
+        var check = 0;
+        world.RunTo(world.Now + WitnessGrantTime, () => ++check % 16 == 0 && world.Hosts.All(static host => host.Node is { Quorum.IsQuorate: true }));
+        world.RunTo(world.Now + Second);   // let operator commands that were issued without quorum be ordered first
+        swarm.RevertOperatorCommands(world);
+        foreach (var spec in swarm.World.Resources) world.Hosts[0].Operate(new Operation.Act(spec.Name, ResourceAction.Clear, default));   // clear failures: a resource that was killed four times on a node avoids that node for a while
+        AwaitResourcesRunning(_keeperTiming.MaxResponseTime + LeaseExpiryTime + WitnessGrantTime + (2 * MoveTime) + Slack, "all nodes joined", static _ => true);
+        if (world.Hosts.Count < 2 || world.History.Violations.Count > 0) return;
+        if (FencingTime > 0) world.RunTo(world.Now + FencingTime, () => !IsFencingInProgress);
+        var lost = world.Hosts.FirstOrDefault(static host => host.HoldsResource("database")) ?? world.Hosts[0];
+        lost.LosePower();
+        var survivor = world.Hosts[(lost.Position + 1 + _random.Next(world.Hosts.Count - 1)) % world.Hosts.Count];
+        world.RunTo(world.Now + LeaseExpiryTime + WitnessGrantTime + Slack);
+        if (survivor.Node is { Quorum.IsQuorate: true })
+        {
+            AwaitResourcesRunning(_keeperTiming.MaxResponseTime + MoveTime, $"node {lost.Id} lost power", spec => !spec.Exclusive && (swarm.Pair != PairKind.TwoNode || spec.ServesBothSides));
+            if (GetTimeUntilFenced(lost, survivor.Node) is { } time) AwaitResourcesRunning(time + MoveTime, $"node {lost.Id} was fenced", static _ => true);
+            else if (_random.Chance(0.5))
+            {
+                survivor.Operate(new Operation.ConfirmDown(lost.Id));
+                AwaitResourcesRunning(MoveTime + Slack, $"an operator confirmed that node {lost.Id} is down", static _ => true);
+            }
+        }
+
+        lost.Start(hasDisk: true);
+        new PowerRestoreCheck(world).WaitUntilAllPoweredOn();
+        world.RunTo(world.Now + (long)(2 * (swarm.World.Token + swarm.World.Consensus)).TotalNanoseconds + Slack);
+        AwaitResourcesRunning(_keeperTiming.MaxResponseTime + LeaseExpiryTime + WitnessGrantTime + (2 * MoveTime), $"node {lost.Id} rejoined", static _ => true);
+    }
+
+    /// <summary>Returns the time from the expiry of all earlier leases until a fence device or watchdog proves that the failed host is off. Returns null if neither can prove it.</summary>
+    private long? GetTimeUntilFenced(Host lost, MembershipNode survivor)
+    {
+        if (swarm.World.Power is not { } power || survivor.Quorum.ProtocolVersion < 2) return null;
+        var fencingAttempts = survivor.Resources.Machines.FirstOrDefault(machine => machine.Node == lost.Id)?.Shots.Count ?? 0;
+        if (lost.PowerStatus == PowerAnswer.Off || (lost.PowerStatus == PowerAnswer.On && fencingAttempts < MachineState.ShotsMax))
+            return (world.Hosts.Count * 6 * Second) + (long)((4 * power.PowerOffTimeout) + (3 * power.Delay)).TotalNanoseconds;
+        var mayActAlone = survivor.Quorum.QuorateAlone.Contains(lost.Id) || survivor.Quorum.MayHaveActed.Contains(lost.Id);
+        return lost.HasWatchdog && !mayActAlone ? (long)(power.WatchdogTimeouts[lost.Position] * 2.4 * 1.2) + LeaseExpiryTime + Slack : null;
+    }
+
+    private void AwaitResourcesRunning(long time, string afterEvent, Func<ResourceSpec, bool> mustRun)
+    {
+        time += RestartTime;
+        var (since, check) = (world.Now, 0);
+        if (world.RunTo(since + time, () => ++check % 16 == 0 && FindStoppedResource(mustRun) is null) || world.History.Violations.Count > 0) return;
+        if (FindStoppedResource(mustRun) is not { } name) return;
+        var reportedStates = world.Hosts.Where(static host => host.Node is { Resources.IsPrimary: true })
+            .Select(host => $"node {host.Id}: {string.Join("; ", host.Node!.Resources.Resources.Where(resource => resource.Spec.Name == name).Select(resource => $"{resource.State} on {resource.Owner}, {resource.Reason}"))}");
+        throw new InvariantViolationException("I52", $"{name} is not running {time / 1e9:F1} s after {afterEvent} ({string.Join("; ", reportedStates)})");
+    }
+
+    private string? FindStoppedResource(Func<ResourceSpec, bool> mustRun) =>
+        swarm.World.Resources.FirstOrDefault(spec => mustRun(spec) && !world.Hosts.Any(host => host.ServesResource(spec.Name)))?.Name;
+}

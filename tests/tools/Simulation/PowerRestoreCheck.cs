@@ -1,0 +1,49 @@
+using Membership.Failover;
+using Membership.Virtual;
+
+namespace Membership.Simulation;
+
+/// <summary>Checks that the cluster powers fenced hosts back on in time after all faults have ended (I56). If no view is able to do so, a simulated operator does.</summary>
+internal sealed class PowerRestoreCheck(World world)
+{
+    private const long Second = 1_000_000_000;
+
+    /// <summary>The time limit for powering a host back on. A node waits up to a minute after failed attempts, waits for nodes that have precedence, and waits for a daemon that is expected to restart.</summary>
+    private const long PowerOnTimeout = 130 * Second;
+
+    /// <summary>The time within which nodes that can reach each other have formed a view.</summary>
+    private const long ViewTimeout = 90 * Second;
+
+    /// <summary>The time within which an operator command takes effect.</summary>
+    private const long OperatorCommandTime = 3 * Second;
+
+    /// <summary>Runs the simulation until all hosts have power and no power-off request is pending.</summary>
+    public void WaitUntilAllPoweredOn()
+    {
+        if (world.MaxBootTime == 0) return;
+        var (timeWithActor, timeWithoutActor, stableTime) = (0L, 0L, world.WasAnyFencingRequested ? 0 : OperatorCommandTime);
+        while ((stableTime < OperatorCommandTime || world.Hosts.Any(static host => host.IsSwitchedOff)) && world.History.Violations.Count == 0)
+        {
+            var actor = world.Hosts.FirstOrDefault(CanPowerOnHosts);
+            if (actor is not null) CancelPowerOffRequests(actor);
+            world.RunTo(world.Now + Second);
+            if (actor is null) timeWithoutActor += Second;
+            else timeWithActor += Second;
+            stableTime = actor is null || world.Hosts.Any(static host => host.IsSwitchedOff) ? 0 : stableTime + Second;
+            foreach (var host in world.Hosts.Where(static host => host.IsSwitchedOff))
+            {
+                if (timeWithoutActor >= ViewTimeout || actor?.Node is { } node && node.Resources.GoneForGood.Contains(host.Id)) host.SwitchOnByHand();
+                else if (timeWithActor >= PowerOnTimeout) throw new InvariantViolationException("I56", $"node {host.Id} was fenced, and node {actor?.Id} did not power it back on within {timeWithActor / Second} s");
+            }
+        }
+
+        world.RunTo(world.Now + world.MaxBootTime, () => world.Hosts.All(static host => host.IsRunning));
+    }
+
+    private void CancelPowerOffRequests(Host actor)
+    {
+        foreach (var host in world.Hosts.Where(host => world.WasFencingRequested(host.Id))) actor.Operate(new Operation.SwitchPower(host.Id, true));
+    }
+
+    private static bool CanPowerOnHosts(Host host) => host.Node is { Quorum: { IsQuorate: true, ProtocolVersion: >= 2 }, Resources.IsPrimary: true };
+}

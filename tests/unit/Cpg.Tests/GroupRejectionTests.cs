@@ -1,0 +1,17 @@
+using Xunit;
+
+namespace Membership.Cpg.Tests;
+
+public class GroupRejectionTests
+{
+    /// <summary>Clients depend on these error codes, which docs/sdk.md lists.</summary>
+    [Fact]
+    public void Every_rejection_has_an_API_error_code_and_a_message()
+    {
+        var rejections = Enum.GetValues<GroupStatus>().Except([GroupStatus.Accepted, GroupStatus.QueueFull]).ToList();   // a full queue makes the sender wait and is not an error
+
+        Assert.Equal(
+            ["GROUP_NAME", "ALREADY_JOINED", "NOT_JOINED", "MESSAGE_TOO_LARGE", "NODE_LEAVING", "MEMBERSHIPS_LIMIT"], rejections.Select(GroupRejection.ErrorCode));
+        Assert.All(rejections, status => Assert.EndsWith(".", GroupRejection.Message(status), StringComparison.Ordinal));
+    }
+}

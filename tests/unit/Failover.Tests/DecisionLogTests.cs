@@ -1,0 +1,119 @@
+using Membership.Links;
+using Membership.Quorum;
+using Membership.Replication;
+
+namespace Membership.Failover.Tests;
+
+/// <summary>Tests the decision log and its replay. The simulator replays all of a node's decisions in the same way (I59).</summary>
+public sealed class DecisionLogTests : IFailoverEffects
+{
+    private static readonly NodeId Self = new(1);
+    private readonly DecisionLog _log = new();
+    private readonly FailoverNode _node;
+    private readonly RecordedTable _table;
+    private ulong _era;
+
+    public DecisionLogTests()
+    {
+        var resources = SpecLine.Parse("web; db prefer=1");
+        _node = new FailoverNode(Self, resources);
+        _table = new RecordedTable(_node, _log);
+        _log.Read(resources);
+        BeginView();
+    }
+
+    [Fact]
+    public void Replay_reports_the_first_differing_decision_and_the_input_before_it()
+    {
+        Apply(new Operation.Standby(Self, true));
+        Apply(new Operation.Standby(Self, false));
+        var steps = _log.Steps.ToList();
+        Assert.Null(DecisionReplay.Run(Self, steps));
+
+        // Alter a recorded decision, as if different placement code had made it.
+        var index = steps.FindLastIndex(static step => step.Decided.Any(static decided => decided.Key == "db"));
+        steps[index] = steps[index] with { Decided = [.. steps[index].Decided.Where(static decided => decided.Key != "db"), KeyValuePair.Create("db", "Running on node 2")] };
+        var difference = DecisionReplay.Run(Self, steps);
+
+        Assert.Equal((index, "db", "Running on node 2"), (difference!.Step, difference.Name, difference.Was));
+        Assert.StartsWith("node 1 said Standby", difference.After, StringComparison.Ordinal);
+        Assert.Equal("r0001", DecisionReplay.Run(Self, DecisionNames.Hide(steps))?.Name);
+    }
+
+    [Fact]
+    public void Anonymized_log_contains_no_resource_name()
+    {
+        Apply(new Operation.Act("web", ResourceAction.Stop, default));
+        foreach (var step in DecisionNames.Hide(_log.Steps))
+        {
+            Assert.DoesNotContain("web", System.Text.Encoding.Latin1.GetString(step.Bytes.Span), StringComparison.Ordinal);
+            Assert.DoesNotContain(step.Decided, static decided => decided.Key == "web");
+        }
+    }
+
+    [Fact]
+    public void Log_drops_the_oldest_views_and_truncates_a_view_with_too_many_steps()
+    {
+        for (var view = 0; view < 6; view++)
+        {
+            for (var i = 0; i < 5000; i++) Apply(new Operation.Standby(Self, i % 2 == 0));
+            BeginView();
+        }
+
+        Assert.InRange(_log.Steps.Count, 1, 60_000);
+        Assert.Equal(DecisionInput.View, _log.Steps[0].Input);
+        Assert.False(_log.IsCut);
+        for (var i = 0; i < 20_000; i++) Apply(new Operation.Standby(Self, i % 2 == 0));
+        Assert.True(_log.IsCut);
+        BeginView();
+        Assert.False(_log.IsCut);
+        Assert.Null(DecisionReplay.Run(Self, _log.Steps));
+    }
+
+    private void BeginView()
+    {
+        _table.SetProtocolVersion(ProtocolVersions.Newest);
+        _table.OnQuorumState(new QuorumState(null, true, 1, 1, 1, "", [new QuorumMember(Self, 1, true)], 1, false, false, []));
+        var local = new StateWriter { ProtocolVersion = ProtocolVersions.Newest };
+        _table.WriteLocal(local);
+        _table.BeginView(new LogPosition(++_era, 0), [new ReplicaMember(Self, 1, local.ToArray(), ProtocolVersions.Newest)], earlierLeasesExpired: true);
+        Settle();
+    }
+
+    private void Apply(Operation operation)
+    {
+        _table.Apply(new LogPosition(_era, 1), Self, operation.ToBytes());
+        Settle();
+    }
+
+    private void Settle()
+    {
+        _node.Settle(default, this);
+        _log.Settle(_node.State);
+    }
+
+    void IFailoverEffects.StartResource(ResourceSpec spec, ulong hold)
+    {
+        // These tests have no keeper.
+    }
+
+    void IFailoverEffects.StopResource(string name, ulong hold, TimeSpan? within)
+    {
+        // These tests have no keeper.
+    }
+
+    void IFailoverEffects.SubmitOperation(ReadOnlySpan<byte> operation)
+    {
+        // Each test applies the ordered operations itself.
+    }
+
+    void IFailoverEffects.OperationDone(ulong number)
+    {
+        // No caller waits for completion.
+    }
+
+    void IFailoverEffects.ResourcesChanged(FailoverState state)
+    {
+        // The tests read the state directly.
+    }
+}

@@ -1,0 +1,154 @@
+using Membership.Links;
+using Membership.Quorum;
+using Membership.Replication;
+
+namespace Membership.Failover.Tests;
+
+/// <summary>Tests the wire format of the resource table and of the operations that change it.</summary>
+public sealed class SerializationTests
+{
+    private static readonly Operation[] Operations =
+    [
+        new Operation.Runs("web", 7),
+        new Operation.Ended("web", ulong.MaxValue, true, false, "exit status 1, übel"),
+        new Operation.Ended("web", 7, false, true, ""),
+        new Operation.KeeperChanged(true),
+        new Operation.Leaving(),
+        new Operation.FailbackDue("web", 7),
+        new Operation.Forgive("web", 7),
+        .. Enum.GetValues<ResourceAction>().Select(action => new Operation.Act("web", action, new NodeId(3))),
+        new Operation.Standby(new NodeId(3), true),
+        new Operation.ConfirmDown(new NodeId(3)),
+        new Operation.SectionRead(0xA1B2C3D4E5F60718),
+        new Operation.Probed([]),
+        new Operation.Probed(["/usr/bin/ping -c 1 10.0.0.254", "/bin/true"]),
+        new Operation.WeighProbes(7),
+        new Operation.KeeperAnswers([]),
+        new Operation.KeeperAnswers([new HeldResource(new NodeId(3), "web", 7, true), new HeldResource(new NodeId(3), "db", ulong.MaxValue, false)]),
+        new Operation.ConfirmAbsence(new NodeId(3), 7, true),
+        new Operation.Stored(new LogPosition(7, 9)),
+        new Operation.StartNumberUsed("web", 7, 9),
+        new Operation.Away(10_000),
+        new Operation.Seen(["web", "db"]),
+        new Operation.AwayOver(new NodeId(3), 7),
+        new Operation.Troubled("web", 7, Trouble.Stuck, "its status hangs"),
+        new Operation.KeeperLeaves(),
+        new Operation.Means([new PowerMeans(new NodeId(2), true, false, "no route to it")]),
+        new Operation.Shoot(new NodeId(2), 7, 20_000, true),
+        new Operation.ShotDone(new LogPosition(1, 2), true, PowerAnswer.Off, true, "it is off"),
+        new Operation.ShotOver(new LogPosition(1, 2)),
+        new Operation.ShotForgotten(new NodeId(2), new LogPosition(1, 2)),
+        new Operation.CertainlyOff(new NodeId(2), 7, PowerProof.Watchdog, true),
+        new Operation.SwitchedOn(new NodeId(2)),
+        new Operation.SwitchPower(new NodeId(2), true),
+        new Operation.Guarded(10_000),
+        new Operation.CannotEnd("web", 7),
+        new Operation.LocksWait(true),
+    ];
+
+    [Fact]
+    public void Every_operation_type_survives_a_serialization_round_trip()
+    {
+        Assert.Equal(typeof(Operation).GetNestedTypes().Length, Operations.Select(operation => operation.GetType()).Distinct().Count());
+        Assert.All(Operations, operation => Assert.Equal(operation, Operation.Read(operation.ToBytes())));
+    }
+
+    [Fact]
+    public void Operation_that_is_truncated_or_has_trailing_bytes_is_rejected()
+    {
+        foreach (var bytes in Operations.Select(operation => operation.ToBytes()))
+        {
+            for (var length = 0; length < bytes.Length; length++) Assert.Null(Operation.Read(bytes.AsSpan(0, length)));
+            Assert.Null(Operation.Read([.. bytes, 0]));
+        }
+    }
+
+    [Fact]
+    public void Random_bytes_applied_as_operations_do_not_change_the_table()
+    {
+        var cluster = Cluster.CreateFormed(3, "web; db exclusive");
+        ISmallTable table = cluster[1].Failover;
+        var before = Serialize(table);
+        var random = new Random(1);
+        for (var i = 0; i < 10_000; i++)
+        {
+            var bytes = new byte[random.Next(3, 40)];   // at least three bytes, because two random bytes can be a valid operation
+            random.NextBytes(bytes);
+            table.Apply(new LogPosition(1, 1000), new NodeId(2), bytes);
+        }
+
+        Assert.Equal(before, Serialize(table));
+    }
+
+    [Fact]
+    public void Table_state_survives_a_serialization_round_trip()
+    {
+        var state = CreateFullyPopulatedState();
+        var table = new FailoverNode(new NodeId(1), []);
+        var reader = new StateReader(state) { ProtocolVersion = ProtocolVersions.Newest };
+
+        ((ISmallTable)table).Read(ref reader);
+
+        Assert.True(reader.IsComplete);
+        Assert.Equal(state, Serialize(table));
+    }
+
+    [Fact]
+    public void Table_state_truncated_at_any_length_is_rejected()
+    {
+        var state = CreateFullyPopulatedState();
+        for (var length = 0; length < state.Length; length++)
+        {
+            var reader = new StateReader(state.AsSpan(0, length)) { ProtocolVersion = ProtocolVersions.Newest };
+
+            ((ISmallTable)new FailoverNode(new NodeId(1), [])).Read(ref reader);
+
+            Assert.True(reader.HasFailed, $"{length} of {state.Length} bytes");
+        }
+    }
+
+    [Fact]
+    public void Rejected_table_state_leaves_the_previous_state_unchanged()
+    {
+        var state = CreateFullyPopulatedState();
+        ISmallTable table = Cluster.CreateFormed(3, "web").Nodes[0].Failover;
+        var before = Serialize(table);
+        for (var length = 0; length < state.Length; length++)
+        {
+            var reader = new StateReader(state.AsSpan(0, length)) { ProtocolVersion = ProtocolVersions.Newest };
+
+            table.Read(ref reader);
+
+            Assert.Equal(before, Serialize(table));
+        }
+    }
+
+    /// <summary>Returns the serialized table of a cluster that has exercised every kind of state that a table can hold.</summary>
+    private static byte[] CreateFullyPopulatedState()
+    {
+        var cluster = Cluster.CreateFormed(5, "ip prefer=2,1 failback=10s; web with=ip restarts=1; db only=4,5 exclusive; log after=db apart=ip,web; old; held");
+        foreach (var node in cluster.Nodes) node.Broken.Add("log");
+        cluster.Standby(3);
+        cluster.Act("ip", ResourceAction.Move, 1);
+        cluster.Act("old", ResourceAction.Stop);
+        cluster.Act("held", ResourceAction.Hold);
+        cluster.Act("log", ResourceAction.Move, 2);
+        cluster[3].ArmWatchdog(10);
+        cluster.Devices.Configure();
+        cluster.Devices.ReportingFalseSuccess.Add(4);
+        cluster.Devices.UnresponsiveExecutors.Add(2);
+        cluster.FormViews([1, 2, 3]);
+        cluster.Operate(new Operation.ConfirmDown(new NodeId(5)));
+        cluster.Run(2);
+        cluster.FormViews([2, 3, 5]);
+        cluster.Run(2);
+        return Serialize(cluster[2].Failover);
+    }
+
+    private static byte[] Serialize(ISmallTable table)
+    {
+        var writer = new StateWriter { ProtocolVersion = ProtocolVersions.Newest };
+        table.Write(writer);
+        return writer.ToArray();
+    }
+}

@@ -1,0 +1,370 @@
+using Membership.Links;
+using Membership.Quorum;
+using Membership.Replication;
+using Membership.Totem;
+
+namespace Membership.Failover.Tests;
+
+/// <summary>One node of a test <see cref="Cluster"/>: the replication and failover cores, a send queue to the ring, and a fake keeper that executes commands immediately.</summary>
+internal sealed class TestNode : IReplicationEffects, IFailoverEffects
+{
+    private Instant _lastToken;
+    private readonly Cluster _cluster;
+    private readonly Queue<byte[]> _queue = new();
+    private readonly Queue<Action> _commands = new();
+    private readonly SortedDictionary<string, (ulong Hold, bool Runs)> _held = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, bool> _exclusive = [];   // the exclusive flag of each resource, as last sent to the keeper
+    private TableRecord? _disk;
+    private Instant _keeperLeaseExpiry;      // the lease expiry that the keeper last read
+    private bool _isRenewingLease;      // true while the daemon renews the keeper's lease
+
+    public TestNode(Cluster cluster, int id, ResourceSpec[] resources)
+    {
+        (_cluster, Id, Resources) = (cluster, new NodeId((ushort)id), resources);
+        Start();
+    }
+
+    public NodeId Id { get; }
+
+    /// <summary>The resources in this node's configuration file, which the next daemon start reads.</summary>
+    public ResourceSpec[] Resources { get; set; }
+
+    /// <summary>The resources that ignore a stop command on this node and end only when the lease expires.</summary>
+    public HashSet<string> SlowToStop { get; } = [];
+
+    /// <summary>If true, the keeper is frozen, so its resources keep running even after the lease expires.</summary>
+    public bool HasFrozenKeeper { get; set; }
+
+    /// <summary>The last message that this node sent to the ring.</summary>
+    public byte[] LastSentMessage { get; private set; } = [];
+
+    /// <summary>If true, the disk stores each write but never acknowledges it.</summary>
+    public bool HasHungDisk { get; set; }
+
+    public ulong Incarnation { get; private set; } = 100;
+
+    public ReplicationNode Replication { get; private set; } = null!;
+
+    public FailoverNode Failover { get; private set; } = null!;
+
+    public NoteTable Notes { get; private set; } = null!;
+
+    /// <summary>The resources that fail on this node as soon as they are started.</summary>
+    public HashSet<string> Broken { get; } = [];
+
+    /// <summary>The resources that never finish starting on this node.</summary>
+    public HashSet<string> SlowToStart { get; } = [];
+
+    /// <summary>The nodes that receive this node's messages, including itself. Empty while the node is powered off.</summary>
+    public TestNode[] Partition { get; set; } = [];
+
+    public View? View { get; private set; }
+
+    /// <summary>The numbers of this node's operations that have been applied to the tables and written to its disk.</summary>
+    public List<ulong> CompletedOperations { get; } = [];
+
+    /// <summary>The numbers of the operations that have been acknowledged to operators.</summary>
+    public List<ulong> AcknowledgedOperations { get; } = [];
+
+    /// <summary>Starts the node as after a power loss, with no resources running.</summary>
+    public void Start(bool hasKeeper = true)
+    {
+        _held.Clear();
+        HasFrozenKeeper = false;
+        RestartDaemon();
+        if (hasKeeper && Resources.Length > 0) Failover.OnKeeper([], this);
+    }
+
+    /// <summary>Kills and restarts the daemon. The keeper keeps running and has not yet reported to the new daemon.</summary>
+    public void RestartDaemon()
+    {
+        (_keeperLeaseExpiry, _isRenewingLease) = (LeaseEnd, false);
+        Incarnation++;
+        (Notes, Failover, View) = (new NoteTable(), new FailoverNode(Id, Resources), null);
+        Replication = new ReplicationNode(new ReplicationOptions { Self = Id }, Incarnation, [Failover, Notes], _disk);
+        Replication.Start(_cluster.Now);
+        _queue.Clear();
+        _commands.Clear();
+    }
+
+    /// <summary>Announces a daemon restart and extends the keeper's lease by the given time, counted from before the announcement; null means indefinitely. Returns false, without extending, if other nodes may not know of the restart.</summary>
+    public bool AnnounceRestart(TimeSpan? time)
+    {
+        var until = time is { } limit ? _cluster.Now + limit : Instant.Never;
+        if (!Failover.GoAway(time, this)) return false;
+        _cluster.Settle();
+        if (Failover.IsAwayKnown) (_keeperLeaseExpiry, _isRenewingLease) = (until, false);
+        return Failover.IsAwayKnown;
+    }
+
+    /// <summary>Makes the keeper report its resources to the daemon.</summary>
+    public void SendKeeperReport()
+    {
+        StopResourcesIfLeaseExpired();
+        Failover.OnKeeper([.. _held.Select(held => new HeldResource(Id, held.Key, held.Value.Hold, held.Value.Runs) { IsExclusive = _exclusive[held.Key] })], this);
+        Settle();
+    }
+
+    /// <summary>Reports that the keeper has timed out and counts as unresponsive.</summary>
+    public void TimeOutKeeper()
+    {
+        Failover.OnKeeperGone(this);
+        Settle();
+    }
+
+    /// <summary>Discards the node's state directory.</summary>
+    public void LoseDisk() => _disk = null;
+
+    /// <summary>The time until which the keeper keeps its resources running.</summary>
+    private Instant LeaseEnd => _isRenewingLease && Replication.LeaseExpiresAt != default ? Replication.LeaseExpiresAt : _keeperLeaseExpiry;   // may be earlier than the expiry that a previous daemon set
+
+    /// <summary>Returns true if the keeper holds the resource under a valid lease, whether or not the cluster knows of it.</summary>
+    public bool Holds(string name) => _held.ContainsKey(name) && _cluster.Now < LeaseEnd;
+
+    /// <summary>Returns true if a process of the resource is left on this node, regardless of the lease.</summary>
+    public bool HasProcess(string name) => _held.ContainsKey(name) && (HasFrozenKeeper || Partition.Length > 0);
+
+    public void SubmitNote(string text) => Replication.Submit(1, System.Text.Encoding.UTF8.GetBytes(text), this);
+
+    /// <summary>Reloads the configuration with a new resources section while the daemon runs.</summary>
+    public void ReloadResources(string resources)
+    {
+        Failover.OnFileRead(SpecLine.Parse(resources), this);
+        Settle();
+    }
+
+    /// <summary>Reports the resources that run on this node although the cluster has not started them here.</summary>
+    public void ReportUnmanaged(params string[] names)
+    {
+        Failover.OnSeen(names);
+        Settle();
+    }
+
+    /// <summary>Makes exactly the given probes fail on this node.</summary>
+    public void FailProbes(params string[] failed)
+    {
+        Failover.OnProbes(failed, this);
+        Settle();
+    }
+
+    /// <summary>Makes the keeper report a problem with one of its resources.</summary>
+    public void ReportTrouble(string name, Trouble trouble, string reason)
+    {
+        Failover.OnTroubled(new Operation.Troubled(name, _held[name].Hold, trouble, reason));
+        Settle();
+    }
+
+    /// <summary>Makes a running resource fail, now and on every later start.</summary>
+    public void Fail(string name)
+    {
+        Broken.Add(name);
+        ReportEnded(name, _held[name].Hold, hasFailed: true, leaseEnded: false, "exit status 1");
+    }
+
+    /// <summary>Makes the keeper report that a resource is running normally again.</summary>
+    public void Recover(string name) => ReportStarted(name, _held[name].Hold);
+
+    /// <summary>Repairs a resource and makes the keeper report that its missing prerequisite is available again.</summary>
+    public void Repair(string name)
+    {
+        Broken.Remove(name);
+        Failover.OnPossible(name);
+        Settle();
+    }
+
+    /// <summary>Announces that the keeper is shutting down permanently.</summary>
+    public void StopKeeper()
+    {
+        Failover.OnKeeperLeaves(this);
+        Settle();
+    }
+
+    public void Leave()
+    {
+        Failover.BeginToLeave(this);
+        Settle();
+    }
+
+    public void InstallView(View view, QuorumState quorumState)
+    {
+        StopResourcesIfLeaseExpired();   // the lease may have expired while the node was paused
+        if (!view.Transitional) View = view;
+        Replication.OnView(_cluster.Now, view, quorumState, _lastToken, this);
+        Settle();
+    }
+
+    public void SetQuorumState(QuorumState quorumState)
+    {
+        Replication.OnQuorumState(_cluster.Now, quorumState, this);
+        Settle();
+    }
+
+    /// <summary>Handles the return of the token that this node forwarded at <paramref name="since"/>.</summary>
+    public void OnTokenReturned(Instant since)
+    {
+        _lastToken = _cluster.Now;
+        if (View is not null) Replication.OnRingConfirmed(View.Id.Ring, since + Cluster.Lease, this);
+    }
+
+    public void Tick()
+    {
+        StopResourcesIfLeaseExpired();
+        Replication.OnTick(_cluster.Now, this);
+        Failover.OnTick(_cluster.Now, this);
+        Settle();
+    }
+
+    /// <summary>Sends one queued message and executes one keeper command. Returns false if there was neither.</summary>
+    public bool Step()
+    {
+        var hasSent = _queue.TryDequeue(out var message);
+        if (hasSent)
+        {
+            _cluster.MessageCount++;
+            _cluster.RecordedBytes.Add($"{Id} says {Convert.ToHexString(message!)}");
+            LastSentMessage = message!;
+            foreach (var recipient in Partition) recipient.Deliver(this, message!);
+        }
+
+        var hasExecuted = _commands.TryDequeue(out var command);
+        command?.Invoke();
+        return hasSent || hasExecuted;
+    }
+
+    /// <summary>Delivers a message late that other nodes have already received.</summary>
+    public void DeliverLate(TestNode sender, byte[] message) => Deliver(sender, message);
+
+    public void SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) => _queue.Enqueue(payload.ToArray());
+
+    public void Persist(TableRecord record)
+    {
+        _disk = TableRecord.Decode(record.Encode());
+        _cluster.RecordedBytes.Add($"{Id} keeps {Convert.ToHexString(record.Encode())}");
+        if (!HasHungDisk) _commands.Enqueue(() =>
+        {
+            Replication.OnPersisted(record, this);
+            Settle();
+        });
+    }
+
+    public void OperationDone(ulong number, LogPosition position)
+    {
+        CompletedOperations.Add(number);
+        Failover.OnDone(number, position, this);
+    }
+
+    public void OperationDone(ulong number) => AcknowledgedOperations.Add(number);
+
+    public void LeaseRenewed(Instant until)
+    {
+    }
+
+    public void EraBegan(ulong era)
+    {
+    }
+
+    public void StateDiverged(NodeId node, LogPosition position) => throw new InvalidOperationException($"the state of node {node} diverged at {position}");
+
+    /// <summary>Loads a configuration with fence devices for the other nodes.</summary>
+    public void LoadFencingPlan(PowerPlan plan)
+    {
+        Failover.OnPowerPlan(plan);
+        Settle();
+    }
+
+    /// <summary>Reports the result of a fence device status query that an operator ran on this node.</summary>
+    public void ReportPowerStatus(int node, PowerAnswer answer)
+    {
+        Failover.OnPowerSaid(_cluster.Now, new NodeId((ushort)node), answer, $"it says {answer}");
+        Settle();
+    }
+
+    /// <summary>Reports that this node's watchdog is armed with the given timeout, or disarmed if the timeout is 0.</summary>
+    public void ArmWatchdog(double seconds)
+    {
+        Failover.OnWatchdog(TimeSpan.FromSeconds(seconds));
+        Settle();
+    }
+
+    public void Power(PowerOrder order) => _commands.Enqueue(() =>
+    {
+        if (_cluster.Devices.Respond(this, order) is not var (answer, reason)) return;
+        Failover.OnPower(_cluster.Now, order.Number, answer, reason, this);
+        Settle();
+    });
+
+    public void StartResource(ResourceSpec spec, ulong hold) => _commands.Enqueue(() =>
+    {
+        _exclusive[spec.Name] = spec.Exclusive;
+        if (_held.TryGetValue(spec.Name, out var same) && same.Hold == hold)
+        {
+            _cluster.Log.Add($"{Id} marks {spec.Name} as {(spec.Exclusive ? "exclusive" : "non-exclusive")}");
+            return;
+        }
+
+        _cluster.Log.Add($"{Id} starts {spec.Name}");
+        if (spec.Exclusive && _cluster.Nodes.Find(other => other != this && other.HasProcess(spec.Name)) is { } owner) throw new InvalidOperationException($"node {Id} starts the exclusive resource {spec.Name} while node {owner.Id} still has a process of it");
+        if (_cluster.Nodes.Find(other => other != this && other.Holds(spec.Name) && (!spec.ServesBothSides || Partition.Contains(other))) is { } holder) throw new InvalidOperationException($"node {Id} starts {spec.Name} while node {holder.Id} holds it");
+        _held[spec.Name] = (hold, false);
+        if (Broken.Contains(spec.Name)) ReportEnded(spec.Name, hold, hasFailed: true, leaseEnded: false, "exit status 1");
+        else if (!SlowToStart.Contains(spec.Name)) ReportStarted(spec.Name, hold);
+    });
+
+    public void StopResource(string name, ulong hold, TimeSpan? within) => _commands.Enqueue(() =>
+    {
+        _cluster.Log.Add($"{Id} stops {name}");
+        if (SlowToStop.Contains(name)) return;
+        ReportEnded(name, hold, hasFailed: false, leaseEnded: false, "it was stopped");
+    });
+
+    public void SubmitOperation(ReadOnlySpan<byte> operation) => Replication.Submit(0, operation, this);
+
+    public void KeeperKnown() => _isRenewingLease = true;
+
+    /// <summary>Submits an operator command on this node and returns its operation number.</summary>
+    public ulong Operate(Operation operation)
+    {
+        var number = Replication.Submit(0, Failover.Named(operation).ToBytes(), this);
+        Failover.OnWord(number);
+        return number;
+    }
+
+    public void ResourcesChanged(FailoverState state)
+    {
+    }
+
+    /// <summary>Stops all resources if the lease has expired. The keeper does this on its own, whatever the daemon reports later.</summary>
+    private void StopResourcesIfLeaseExpired()
+    {
+        if (_cluster.Now < LeaseEnd || HasFrozenKeeper) return;
+        foreach (var (name, held) in _held.ToArray()) ReportEnded(name, held.Hold, hasFailed: true, leaseEnded: true, "the lease is over");
+    }
+
+    private void ReportStarted(string name, ulong hold)
+    {
+        _held[name] = (hold, true);
+        Failover.OnStarted(name, hold, this);
+        Settle();
+    }
+
+    private void ReportEnded(string name, ulong hold, bool hasFailed, bool leaseEnded, string reason)
+    {
+        _held.Remove(name);
+        Failover.OnEnded(new Operation.Ended(name, hold, hasFailed, leaseEnded, reason), this);
+        Settle();
+    }
+
+    private void Deliver(TestNode sender, byte[] message)
+    {
+        var ring = View?.Id.Ring ?? RingId.None;
+        Replication.OnMessage(_cluster.Now, new Delivery(ring, Seq.None, 0, sender.Id, sender.Incarnation, 0, DeliveryLevel.Safe, 0), message, this);
+        Settle();
+    }
+
+    private void Settle()
+    {
+        Failover.Settle(_cluster.Now, this);
+        Replication.EndInput(this);
+        if (Replication.IsStored) Failover.OnStored(this);
+    }
+}

@@ -1,0 +1,417 @@
+namespace Membership.Links.Tests;
+
+/// <summary>Tests failure detection: which peers a node considers reachable, and how quickly it detects a failure.</summary>
+public sealed class FailureDetectionTests
+{
+    private static readonly NodeId One = new(1), Two = new(2), Three = new(3);
+
+    [Theory]
+    [InlineData(2)]
+    [InlineData(5)]
+    public void Nodes_that_start_together_reach_each_other_within_a_few_round_trips(int nodes)
+    {
+        using var cluster = new TestCluster(nodes);
+
+        cluster.Start();
+
+        Assert.True(cluster.RunUntil(() => cluster.Nodes.All(node => node.Links.Reachable == cluster.Table.All), TimeSpan.FromMilliseconds(20)));
+    }
+
+    [Theory]
+    [InlineData(600)]
+    [InlineData(150)]
+    public void Killed_process_is_declared_dead_by_all_peers_within_130_ms_of_the_first_hint(int linkDownMs)
+    {
+        using var cluster = CreateRingCluster(8, linkDownMs);
+        for (var victim = 3; victim <= 5; victim++)
+        {
+            cluster.Run(TimeSpan.FromMilliseconds(1234));
+            TestCluster.Kill(cluster[victim]);
+            var gone = new NodeId((ushort)victim);
+
+            Assert.True(cluster.RunUntil(() => Survivors(cluster).All(node => LastPeerState(node, gone) == (PeerState.Dead, PeerReason.ProcessGone)), TimeSpan.FromSeconds(1)));
+
+            var took = cluster.Now - cluster.FirstHints[gone];
+            Assert.True(took <= TimeSpan.FromMilliseconds(130), $"detection took {took} after the first hint");
+        }
+    }
+
+    [Fact]
+    public void Node_rolled_back_to_an_earlier_state_becomes_reachable_again()
+    {
+        using var cluster = CreateRingCluster(2, 600);
+        for (var i = 0; i < 10_000; i++) Send(cluster[2], One);
+        cluster.Run(TimeSpan.FromSeconds(1));
+        var incarnation = cluster[2].Links.Incarnation;
+        cluster[2].Links = new LinkLayer(TestCluster.Options() with { Nodes = cluster.Table, Self = Two }, incarnation, cluster.Ciphers, new Random(7));   // same incarnation, but with rolled-back packet counters
+        cluster.Start(cluster[2]);
+        cluster.Run(TimeSpan.FromSeconds(2));
+
+        Assert.True(cluster.RunUntil(() => cluster.Nodes.All(node => node.Links.Reachable == cluster.Table.All), TimeSpan.FromSeconds(10)));
+    }
+
+    [Fact]
+    public void Outdated_heartbeat_from_a_slower_link_does_not_change_the_peer_state()
+    {
+        using var cluster = CreateRingCluster(2, 600, TestCluster.Options() with { LinkCount = 2 });
+        Packet? late = null;
+        cluster.ShouldDrop = packet =>
+        {
+            if (packet.From == Two && packet.Link.Index == 1 && packet.Bytes[1] == 1) late = packet;
+            return packet.From == One || packet.Link.Index == 1;
+        };
+        cluster.Run(TimeSpan.FromSeconds(1));   // node 2 receives nothing and reports that in its heartbeats
+        cluster.ShouldDrop = static _ => false;
+        cluster.Run(TimeSpan.FromMilliseconds(500));
+        cluster[1].Changes.Clear();
+
+        cluster.Inject(late!);
+
+        Assert.Empty(cluster[1].Changes);
+    }
+
+    [Fact]
+    public void Forged_failure_hints_do_not_affect_a_responsive_peer()
+    {
+        using var cluster = CreateRingCluster(3, 600);
+        foreach (var node in cluster.Nodes) node.Changes.Clear();
+
+        for (var i = 0; i < 200; i++)
+        {
+            cluster[1].Links.OnHint(cluster.Now, Two, i % 2 == 0 ? LinkHint.PortUnreachable : LinkHint.TripwireClosed, cluster[1]);
+            cluster.Run(TimeSpan.FromMilliseconds(13));
+        }
+
+        Assert.All(cluster.Nodes, node => Assert.Empty(node.Changes));
+    }
+
+    [Fact]
+    public void Flood_of_forged_hints_triggers_at_most_fifty_probes_per_second()
+    {
+        using var cluster = CreateRingCluster(5, 600);
+        var before = cluster.PacketsSent;
+        for (var i = 0; i < 1000; i++)
+        {
+            cluster[1].Links.OnHint(cluster.Now, Two, LinkHint.PortUnreachable, cluster[1]);
+            cluster.Run(TimeSpan.FromMilliseconds(1));
+        }
+
+        // The budget: 50 probes with replies, ten suspicions sent to three peers that each probe and get a reply, and the heartbeats.
+        Assert.InRange(cluster.PacketsSent - before, 100, (2 * 50) + (10 * 3 * 3) + (5 * 20));
+        Assert.All(cluster.Nodes, node => Assert.DoesNotContain(node.Changes, change => change.State == PeerState.Dead));
+    }
+
+    [Fact]
+    public void In_flight_datagram_from_a_dead_process_does_not_delay_failure_detection()
+    {
+        using var cluster = CreateRingCluster(2, 600);
+        var late = Capture(cluster, () => Send(cluster[2], One));
+        cluster.ShouldDrop = packet => packet.From == Two;
+        cluster[1].Links.OnHint(cluster.Now, Two, LinkHint.PortUnreachable, cluster[1]);
+        cluster.Run(TimeSpan.FromMilliseconds(5));
+        cluster.Inject(late);
+
+        cluster.Run(TimeSpan.FromMilliseconds(96));
+
+        Assert.Equal((PeerState.Dead, PeerReason.ProcessGone), LastPeerState(cluster[1], Two));
+    }
+
+    [Theory]
+    [InlineData(600, 5)]
+    [InlineData(150, 5)]
+    [InlineData(600, 3)]
+    public void Disconnected_node_is_declared_dead_by_all_peers_after_about_link_down(int linkDownMs, int nodes)
+    {
+        using var cluster = CreateRingCluster(nodes, linkDownMs);
+        cluster.ShouldDrop = packet => packet.From == Two || packet.To == Two;
+        var cut = cluster.Now;
+
+        Assert.True(cluster.RunUntil(() => Survivors(cluster).Where(node => node.Id != Two).All(node => LastPeerState(node, Two) == (PeerState.Dead, PeerReason.Silent)), TimeSpan.FromSeconds(5)));
+
+        var detectionTimes = cluster.Nodes.Where(node => node.Id != Two).Select(node => node.Changes.Last(change => change.Peer == Two).At - cut).ToArray();
+        Assert.True(detectionTimes.Max() <= TimeSpan.FromMilliseconds(linkDownMs + 20), $"latest detection after {detectionTimes.Max()}");
+        Assert.True(detectionTimes.Min() >= TimeSpan.FromMilliseconds(linkDownMs * 3 / 4), $"earliest detection after {detectionTimes.Min()}");
+    }
+
+    [Fact]
+    public void Outages_of_half_the_link_down_timeout_change_no_peer_state()
+    {
+        using var cluster = CreateRingCluster(5, 600);
+        foreach (var node in cluster.Nodes) node.Changes.Clear();
+        for (var i = 0; i < 20; i++)
+        {
+            cluster.ShouldDrop = packet => packet.From == Two || packet.To == Two;
+            cluster.Run(TimeSpan.FromMilliseconds(300));
+            cluster.ShouldDrop = _ => false;
+            cluster.Run(TimeSpan.FromMilliseconds(700));
+        }
+
+        Assert.All(cluster.Nodes, node => Assert.Empty(node.Changes));
+    }
+
+    [Theory]
+    [InlineData(600)]
+    [InlineData(150)]
+    public void Ten_percent_packet_loss_for_five_minutes_changes_no_peer_state(int linkDownMs)
+    {
+        using var cluster = CreateRingCluster(4, linkDownMs);
+        foreach (var node in cluster.Nodes) node.Changes.Clear();
+        cluster.Loss = 0.1;
+
+        cluster.Run(TimeSpan.FromMinutes(5));
+
+        Assert.All(cluster.Nodes, node => Assert.Empty(node.Changes));
+        Assert.InRange(cluster[1].Peer(2).Links[0].Loss ?? 0, 0.04, 0.2);
+    }
+
+    [Fact]
+    public void Suspicion_from_the_ring_layer_detects_a_silent_non_neighbour_after_about_link_down()
+    {
+        using var cluster = CreateRingCluster(6, 600);
+        cluster[1].Links.SetNeighbours(cluster.Now, NodeSet.Of(1).With(5), cluster[1]);
+        cluster[4].Links.SetNeighbours(cluster.Now, NodeSet.Of(2).With(4), cluster[4]);
+        cluster.Run(TimeSpan.FromSeconds(4));
+        cluster.ShouldDrop = packet => (packet.From, packet.To) == (One, new NodeId(4)) || (packet.From, packet.To) == (new NodeId(4), One); // disconnect only these two nodes, which are not ring neighbours
+        cluster.Run(TimeSpan.FromMilliseconds(200));
+        var suspected = cluster.Now;
+
+        cluster[1].Links.OnSuspicion(cluster.Now, cluster[1]);
+        Assert.True(cluster.RunUntil(() => LastPeerState(cluster[1], new NodeId(4)) == (PeerState.Dead, PeerReason.Silent), TimeSpan.FromSeconds(3)));
+
+        Assert.True(cluster.Now - suspected <= TimeSpan.FromMilliseconds(640), $"{cluster.Now - suspected}");
+    }
+
+    [Theory]
+    [InlineData(600)]
+    [InlineData(18_000)]   // corresponds to deadtime 30 in Linux-HA Heartbeat; both nodes of a pair may be active until they reconnect
+    public void Healed_partition_is_detected_within_300_ms(int linkDownMs)
+    {
+        using var cluster = CreateRingCluster(3, linkDownMs);
+        cluster.ShouldDrop = packet => packet.From == Two || packet.To == Two;
+        cluster.Run(TimeSpan.FromMilliseconds(linkDownMs * 5));
+        cluster.ShouldDrop = _ => false;
+
+        Assert.True(cluster.RunUntil(() => cluster.Nodes.All(node => node.Links.Reachable == cluster.Table.All), TimeSpan.FromMilliseconds(300)));
+    }
+
+    [Fact]
+    public void One_way_link_is_detected_and_reported_on_both_nodes()
+    {
+        using var cluster = CreateRingCluster(3, 600);
+        cluster.ShouldDrop = packet => packet.From == Two && packet.To == One;
+
+        cluster.Run(TimeSpan.FromSeconds(2));
+
+        Assert.Equal((PeerState.Dead, PeerReason.Silent), LastPeerState(cluster[1], Two));
+        Assert.Equal((PeerState.OneWay, PeerReason.NotHeardByPeer), LastPeerState(cluster[2], One));
+        Assert.Equal(LinkState.OneWay, cluster[2].Peer(1).Links[0].State);
+        Assert.Equal(cluster.Table.All.Without(0), cluster[2].Links.Reachable);
+        Assert.Equal(NodeSet.Of(1).With(2), cluster[3].ConnectivityRows.Last(row => row.Peer == Two).Row);
+        Assert.Equal(NodeSet.Of(0).With(2), cluster[3].ConnectivityRows.Last(row => row.Peer == One).Row);
+    }
+
+    [Fact]
+    public void Connectivity_change_is_reported_to_all_peers_within_40_ms()
+    {
+        using var cluster = CreateRingCluster(5, 600);
+        cluster.ShouldDrop = packet => (packet.From, packet.To) == (One, Two) || (packet.From, packet.To) == (Two, One);
+        Assert.True(cluster.RunUntil(() => LastPeerState(cluster[1], Two).State == PeerState.Dead, TimeSpan.FromSeconds(2)));
+
+        cluster.Run(TimeSpan.FromMilliseconds(40));
+
+        foreach (var node in new[] { 3, 4, 5 }) Assert.Equal(cluster.Table.All.Without(1), cluster[node].ConnectivityRows.Last(row => row.Peer == One).Row);
+    }
+
+    [Fact]
+    public void Earlier_incarnation_that_returns_is_reported_and_keeps_its_replay_window()
+    {
+        using var cluster = new TestCluster(2) { Recording = [] }.Settle();
+        var (first, recorded) = (cluster[2].Links, cluster.Recording!.FindLast(packet => packet.From == Two && packet.Bytes[1] == 1)!); // not null: recorded while the cluster settled
+        cluster.Restart(cluster[2]);
+        cluster.Run(TimeSpan.FromSeconds(1));
+        var second = cluster[2].Links;
+        cluster[1].Changes.Clear();
+
+        foreach (var turn in new[] { first, second, first }) // simulates a switch that alternates between two hosts with the same address
+        {
+            cluster[2].Links = turn;
+            cluster.Run(TimeSpan.FromSeconds(2));
+        }
+
+        Assert.Equal([first.Incarnation, second.Incarnation, first.Incarnation], cluster[1].Changes.Where(change => change.Reason == PeerReason.Returned).Select(change => change.Boot));
+        Assert.Equal(PeerState.Reachable, LastPeerState(cluster[1], Two).State);
+        var replayed = cluster[1].Links.Dropped(DropReason.Replay);
+        cluster[1].Links.OnDatagram(cluster.Now, recorded.Link, Two, recorded.Bytes, cluster[1]);
+        Assert.Equal(replayed + 1, cluster[1].Links.Dropped(DropReason.Replay));
+    }
+
+    [Fact]
+    public void Restart_reports_the_old_incarnation_dead_before_the_new_one_appears()
+    {
+        using var cluster = new TestCluster(2).Settle();
+        var old = cluster[2].Links.Incarnation;
+        cluster[1].Changes.Clear();
+
+        cluster.Restart(cluster[2]);
+        cluster.Run(TimeSpan.FromMilliseconds(50));
+
+        Assert.Equal(
+            [(old, PeerState.Dead, PeerReason.Restarted), (cluster[2].Links.Incarnation, PeerState.OneWay, PeerReason.Handshake), (cluster[2].Links.Incarnation, PeerState.Reachable, PeerReason.Heard)],
+            cluster[1].Changes.Select(change => (change.Boot, change.State, change.Reason)));
+    }
+
+    [Fact]
+    public void Leaving_node_is_declared_dead_immediately_and_its_late_packets_are_dropped()
+    {
+        using var cluster = CreateRingCluster(3, 600);
+        var late = Capture(cluster, () => Send(cluster[2], One));
+
+        cluster[2].Links.Leave(cluster.Now, cluster[2]);
+        cluster.Run(TimeSpan.FromMilliseconds(1));
+        cluster.Inject(late);
+
+        Assert.Equal((PeerState.Dead, PeerReason.Left), LastPeerState(cluster[1], Two));
+        Assert.Equal((PeerState.Dead, PeerReason.Left), LastPeerState(cluster[3], Two));
+        Assert.True(cluster[1].Links.Dropped(DropReason.StaleSession) > 0);
+        Assert.Equal(Instant.Never, cluster[2].Links.NextDeadline);
+    }
+
+    [Fact]
+    public void Local_stall_restarts_the_link_down_timeout_for_every_peer()
+    {
+        using var cluster = CreateRingCluster(3, 600);
+        cluster.Freeze(cluster[1], TimeSpan.FromSeconds(3));
+        cluster[1].Changes.Clear();
+        var woken = cluster.Now;
+
+        cluster[1].Links.OnStall(cluster.Now);
+        cluster.ShouldDrop = packet => packet.From == Three;
+        cluster.Run(TimeSpan.FromMilliseconds(590));
+        Assert.DoesNotContain(cluster[1].Changes, change => change.State == PeerState.Dead);
+        cluster.Run(TimeSpan.FromMilliseconds(60));
+
+        Assert.Equal((PeerState.Dead, PeerReason.Silent), LastPeerState(cluster[1], Three));
+        Assert.True(cluster[1].Changes.Last(change => change.Peer == Three).At - woken >= TimeSpan.FromMilliseconds(600));
+    }
+
+    [Fact]
+    public void Round_trip_time_is_measured_from_heartbeats_without_extra_packets()
+    {
+        using var cluster = CreateRingCluster(2, 600);
+        cluster.Recording = [];
+
+        cluster.Run(TimeSpan.FromSeconds(10));
+
+        Assert.InRange(cluster[1].Peer(2).Links[0].Rtt?.TotalMicroseconds ?? 0, 190, 220);
+        Assert.InRange(cluster.Recording.Count, 2 * 60, 2 * 70); // only heartbeats were sent
+    }
+
+    [Theory]
+    [InlineData(600, 3, 20)]
+    [InlineData(600, 8, 20)]
+    [InlineData(600, 16, 20)]
+    [InlineData(150, 3, 65)]
+    [InlineData(150, 8, 65)]
+    [InlineData(150, 16, 65)]
+    public void Idle_packet_rate_per_node_is_bounded_regardless_of_cluster_size(int linkDownMs, int nodes, int packetsPerSecond)
+    {
+        using var cluster = CreateRingCluster(nodes, linkDownMs);
+        cluster.Run(TimeSpan.FromSeconds(5));
+        var before = cluster.PacketsSent;
+
+        cluster.Run(TimeSpan.FromSeconds(60));
+
+        var rate = (cluster.PacketsSent - before) / 60.0 / nodes;
+        Assert.True(rate <= packetsPerSecond, $"{rate:F1} packets per second per node");
+    }
+
+    [Fact]
+    public void Data_traffic_replaces_most_but_not_all_heartbeats()
+    {
+        using var cluster = CreateRingCluster(2, 600);
+        cluster.Recording = [];
+        for (var i = 0; i < 1000; i++)
+        {
+            Send(cluster[1], Two);
+            Send(cluster[2], One);
+            cluster.Run(TimeSpan.FromMilliseconds(10));
+        }
+
+        Assert.InRange(cluster.Recording.Count - 2000, 2 * 10, 2 * 25); // one heartbeat per link_down interval instead of four
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(100)]
+    [InlineData(200)]
+    [InlineData(300)]
+    [InlineData(400)]
+    [InlineData(500)]
+    public void Connectivity_change_is_sent_promptly_even_while_data_traffic_replaces_heartbeats(int busyForMs)
+    {
+        using var cluster = CreateRingCluster(3, 600);
+        for (var i = 0; i < busyForMs; i++)
+        {
+            Send(cluster[1], Three);
+            cluster.Run(TimeSpan.FromMilliseconds(1));
+        }
+        cluster.ShouldDrop = packet => (packet.From, packet.To) == (One, Two) || (packet.From, packet.To) == (Two, One);
+        var busy = cluster.RunUntil(
+            () =>
+            {
+                Send(cluster[1], Three);
+                cluster.Run(TimeSpan.FromMilliseconds(1));
+                return LastPeerState(cluster[1], Two).State == PeerState.Dead;
+            },
+            TimeSpan.FromSeconds(2));
+        Assert.True(busy);
+
+        for (var i = 0; i < 40; i++)
+        {
+            Send(cluster[1], Three);
+            cluster.Run(TimeSpan.FromMilliseconds(1));
+        }
+
+        Assert.Equal(cluster.Table.All.Without(1), cluster[3].ConnectivityRows.Last(row => row.Peer == One).Row);
+    }
+
+    internal static TestCluster CreateRingCluster(int nodes, int linkDownMs, LinkOptions? options = null)
+    {
+        var cluster = new TestCluster(nodes, (options ?? TestCluster.Options()) with { LinkDown = TimeSpan.FromMilliseconds(linkDownMs) }).Settle();
+        for (var position = 0; position < nodes; position++)
+        {
+            var neighbours = NodeSet.Of((position + 1) % nodes).With((position + nodes - 1) % nodes);
+            cluster.Nodes[position].Links.SetNeighbours(cluster.Now, neighbours, cluster.Nodes[position]);
+        }
+        cluster.Run(TimeSpan.FromSeconds(10));
+        return cluster;
+    }
+
+    internal static void Send(TestNode node, NodeId to)
+    {
+        node.Links.SendTo(node.Now, to, [1, 2, 3], node);
+        node.Links.Flush(node);
+    }
+
+    private static IEnumerable<TestNode> Survivors(TestCluster cluster) => cluster.Nodes.Where(node => node.IsRunning);
+
+    private static (PeerState State, PeerReason Reason) LastPeerState(TestNode node, NodeId peer)
+    {
+        var last = node.Changes.LastOrDefault(change => change.Peer == peer);
+        return (last.State, last.Reason);
+    }
+
+    private static Packet Capture(TestCluster cluster, Action send)
+    {
+        Packet? captured = null;
+        var drops = cluster.ShouldDrop;
+        cluster.ShouldDrop = packet =>
+        {
+            captured = packet;
+            return true;
+        };
+        send();
+        cluster.ShouldDrop = drops;
+        return captured ?? throw new InvalidOperationException("no packet was sent");
+    }
+}

@@ -1,0 +1,269 @@
+using Membership.Links;
+using Membership.Totem;
+
+namespace Membership.Quorum.Tests;
+
+/// <summary>Thrown when the simulation finds a violated guarantee. The message names the guarantee and includes the end of the trace.</summary>
+internal sealed class GuaranteeViolatedException(string message) : Exception(message);
+
+/// <summary>Simulates quorum nodes on ideal extended virtual synchrony: each ring totally orders its messages, each member receives a prefix of them, and members that move to the next ring together deliver the same messages.</summary>
+/// <remarks>The seed determines the whole run. Checks I29 (at most one quorate partition), I30 (consecutive primary views share a member) and I32 (one quorum state per log position).</remarks>
+internal sealed class QuorumSimulation
+{
+    private static readonly TimeSpan StepTime = TimeSpan.FromMilliseconds(50);
+
+    private readonly Func<NodeId, QuorumOptions> _options;
+    private readonly Random _random;
+    private readonly Dictionary<(RingId Ring, int Place), string> _statesByPosition = [];
+    private readonly List<string> _trace = [];
+    private readonly Dictionary<RingId, RingId> _primaries = [];
+    private ulong _ringSequence;
+    private ulong _lastIncarnation;
+    private SimulatedQuorumNode[] _lastPrimary = [];
+    private NodeId[] _lastPrimaryNodes = [];
+    private RingId? _chosenByWitness;
+    private ulong _grants;
+    private ulong _witnessVotingNumber;
+    private readonly Dictionary<(RingId Ring, uint Rules), HashSet<NodeId>> _nodesByProtocolVersion = [];
+    private uint _activeProtocolVersion;   // the highest protocol version that all members of a primary view have used
+
+    public QuorumSimulation(int seed, int nodes, Func<NodeId, QuorumOptions> options)
+    {
+        _random = new Random(seed);
+        _options = options;
+        HasWitness = options(new NodeId(1)).Witness != WitnessAlgorithm.None;
+        Nodes = [.. Enumerable.Range(1, nodes).Select(i => new SimulatedQuorumNode(this, new NodeId((ushort)i)))];
+    }
+
+    public IReadOnlyList<SimulatedQuorumNode> Nodes { get; }
+
+    public Instant Now { get; private set; }
+
+    /// <summary>One line for each ordered message and each persisted record, with its bytes in hex.</summary>
+    public List<string> ByteLog { get; } = [];
+
+    public Random Random => _random;
+
+    /// <summary>Whether any configuration file has a witness. If so, consecutive primary views may share only the witness and no node.</summary>
+    public bool HasWitness { get; set; }
+
+    /// <summary>Whether to check that at most one partition is quorate. Set to false after one of the documented exceptions has occurred.</summary>
+    public bool ChecksUniqueness { get; set; } = true;
+
+    public int Primaries { get; private set; }
+
+    public int Changes { get; set; }
+
+    public IEnumerable<string> Trace => _trace;
+
+    public IEnumerable<SimulatedQuorumNode> Running => Nodes.Where(node => node.Core is not null);
+
+    public void AddTrace(string line) => _trace.Add($"{Now} {line}");
+
+    public void Start(SimulatedQuorumNode node)
+    {
+        node.Start(_options(node.Id), ++_lastIncarnation);
+        AddTrace($"start {node.Id} record {(node.Durable is null ? "none" : $"epoch {node.Durable.Epoch} voting number {node.Durable.Voting.Number}")}, file {string.Join(' ', _options(node.Id).Voters)}");
+    }
+
+    public void Stop(SimulatedQuorumNode node, bool losesDisk)
+    {
+        node.Stop(losesDisk);
+        if (Nodes.All(static other => other.Durable is not { HighestProtocolVersion: > 0 })) _activeProtocolVersion = 0;   // no remaining disk records a protocol version
+        AddTrace($"stop {node.Id}{(losesDisk ? " and loses its disk" : "")}");
+    }
+
+    /// <summary>Bootstraps the cluster with a primary view of all nodes, then restarts every node with its saved state.</summary>
+    public void BootstrapAndRestart()
+    {
+        Split([[.. Nodes]]);
+        Quiesce();
+        foreach (var node in Nodes) Stop(node, losesDisk: false);
+        foreach (var node in Nodes) Start(node);
+    }
+
+    /// <summary>Performs one random step on a random node: orders, receives or delivers a message, completes a disk write or handles a timer tick.</summary>
+    public void Step()
+    {
+        Now += StepTime * _random.NextDouble();
+        var node = Nodes[_random.Next(Nodes.Count)];
+        if (node.Core is null) return;
+        if (node.PendingTransition is not null)
+        {
+            // Between two rings, a node can only install the next view.
+            if (_random.Next(3) == 0) node.Install();
+        }
+        else
+        {
+            switch (_random.Next(5))
+            {
+                case 0: node.OrderNext(); break;
+                case 1: node.CompleteWrite(); break;
+                case 2: node.Core.OnTick(Now, node); break;
+                default: node.Deliver(); break;
+            }
+        }
+
+        if (HasWitness && _random.Next(20) == 0) SimulateWitness();
+        CheckUniqueness();
+    }
+
+    /// <summary>Runs the simulation until all pending views, messages and disk writes have completed. Advances time by 60 s.</summary>
+    public void Quiesce()
+    {
+        for (var quiet = 0; quiet < 3; quiet++)
+        {
+            foreach (var node in Running)
+            {
+                if (node.PendingTransition is not null) node.Install();
+            }
+
+            var isBusy = true;
+            while (isBusy)
+            {
+                isBusy = false;
+                foreach (var node in Running)
+                {
+                    node.Core!.OnTick(Now, node);
+                    isBusy |= node.OrderNext() | node.CompleteWrite() | node.Deliver();
+                }
+
+                CheckUniqueness();
+            }
+
+            Now += TimeSpan.FromSeconds(20);
+        }
+    }
+
+    /// <summary>Starts to partition the running nodes into the given groups. Members of one old ring that stay together deliver the same messages before they install the new view.</summary>
+    public void Split(IReadOnlyList<SimulatedQuorumNode[]> groups)
+    {
+        foreach (var node in Running)
+        {
+            while (node.PendingTransition is not null) node.Install();
+        }
+
+        foreach (var group in groups)
+        {
+            if (group.Length == 0) continue;
+            var ring = new RingId(group[0].Id, ++_ringSequence, group[0].Incarnation);
+            var log = new RingLog(ring, group);
+            foreach (var companions in group.GroupBy(node => node.Log))
+            {
+                if (companions.Key is { } old && old.Members.Select(m => m.Id).SequenceEqual(group.Select(m => m.Id)) && old.Incarnations.SequenceEqual(group.Select(m => m.Incarnation))) continue;
+                var received = companions.Max(node => node.Received);
+                var regular = companions.Max(node => node.Delivered);
+                regular += received > regular ? _random.Next(received - regular + 1) : 0;
+                var departed = companions.Key?.Members.Where(member => member.AnnouncedLeave).Select(member => member.Id).ToHashSet() ?? [];
+                foreach (var node in companions) node.PendingTransition = new RingTransition(log, [.. companions], received, regular, departed);
+            }
+        }
+
+        AddTrace($"views {string.Join(" | ", groups.Select(group => string.Join(',', group.Select(node => node.Id))))}");
+    }
+
+    /// <summary>Partitions the nodes, given by id, into these views and runs until all pending work has completed.</summary>
+    public void FormViews(params int[][] partitions)
+    {
+        Split([.. partitions.Select(partition => partition.Select(id => Nodes[id - 1]).ToArray())]);
+        Quiesce();
+    }
+
+    /// <summary>Requests a quorum change on a node and waits for the result. Returns null on success, or the reason for the refusal.</summary>
+    public string? RequestChange(int id, QuorumChange change)
+    {
+        var node = Nodes[id - 1];
+        node.RequestChange(change);
+        Quiesce();
+        return node.ChangeResults[(ulong)node.RequestedChanges];
+    }
+
+    /// <summary>Reloads the configuration file on all running nodes, then simulates that the witness has persisted their voting configuration numbers.</summary>
+    public void ReloadFiles()
+    {
+        foreach (var node in Running) node.ReloadFile(_options(node.Id));
+        Quiesce();
+        foreach (var node in Running) node.Core!.OnWitnessVotingNumber(PersistedVotingNumberOf(node), node);
+        Quiesce();
+    }
+
+    /// <summary>Simulates that the witness grants its votes to a node's ring.</summary>
+    /// <param name="id">The id of the node that receives the grant.</param>
+    /// <param name="number">The grant number.</param>
+    /// <param name="lastGrantElsewhere">The number of the latest grant to a ring without that node, or null if the witness does not know it.</param>
+    public void GrantWitnessVotes(int id, ulong number, ulong? lastGrantElsewhere = null)
+    {
+        var node = Nodes[id - 1];
+        node.Core!.OnWitness(Now, new WitnessResponse(node.Log!.Id, true, number, "chosen") { LastGrantElsewhere = lastGrantElsewhere }, node);
+        Quiesce();
+    }
+
+    /// <summary>Checks I32: all members have the same quorum state at the same log position.</summary>
+    public void CheckAgreement(SimulatedQuorumNode node)
+    {
+        var state = node.Core!.State;
+        if (node.Log is not { } log || state.IsSynchronizing || node.IsInTransition || state.View?.Id.Ring != log.Id) return;
+        var description = $"{state.IsQuorate} {state.Votes}/{state.Needed}/{state.Expected} epoch {state.Epoch}: {state.Reason} [{string.Join(' ', state.Flags)}] {string.Join(',', state.Members)}, protocol version {state.ProtocolVersion} {state.IsProtocolUpgradePending} without {string.Join(',', state.Outdated)}";
+        if (_statesByPosition.TryAdd((log.Id, node.Delivered), description)) return;
+        var other = _statesByPosition[(log.Id, node.Delivered)];
+        if (other != description) ReportViolation($"I32: in ring {log.Id} at position {node.Delivered}, node {node.Id} reports '{description}' but another node reported '{other}'");
+    }
+
+    /// <summary>Checks I30: each primary view shares a member with the previous one. Also checks that the protocol version never drops below one that all members of a primary view have used.</summary>
+    public void OnChanged(SimulatedQuorumNode node, QuorumState state)
+    {
+        AddTrace($"{node.Id}: {(state.IsQuorate ? "quorate" : "not quorate")} {(state.IsSynchronizing ? "(synchronizing) " : "")}view {state.View?.Id} epoch {state.Epoch} {state.Reason}");
+        if (state is { IsQuorate: true, IsSynchronizing: false, IsProtocolUpgradePending: false })
+        {
+            if (node.Log is { } log && log.Members.All(static member => member.HadNoRecord)) _activeProtocolVersion = Math.Min(_activeProtocolVersion, state.ProtocolVersion);   // all members started without saved state, so this is a new cluster
+            if (ChecksUniqueness && state.ProtocolVersion < _activeProtocolVersion) ReportViolation($"node {node.Id} uses protocol version {state.ProtocolVersion} after a primary view used version {_activeProtocolVersion}");
+            if (state.Outdated.Contains(node.Id)) ReportViolation($"node {node.Id} decides quorum under a protocol version that it does not support");
+            if (!_nodesByProtocolVersion.TryGetValue((state.View!.Id.Ring, state.ProtocolVersion), out var reportedNodes)) _nodesByProtocolVersion[(state.View.Id.Ring, state.ProtocolVersion)] = reportedNodes = [];
+            reportedNodes.Add(node.Id);
+            if (state.View.Members.All(member => reportedNodes.Contains(member.Node))) _activeProtocolVersion = Math.Max(_activeProtocolVersion, state.ProtocolVersion);
+        }
+
+        if (!state.IsQuorate || state.View is not { } view || !_primaries.TryAdd(view.Id.Ring, view.Id.Ring)) return;
+        Primaries++;
+        NodeId[] members = [.. view.Members.Select(member => member.Node)];
+
+        // With a witness, the two views may share only the witness.
+        if (ChecksUniqueness && !HasWitness && _lastPrimaryNodes.Length > 0 && !members.Intersect(_lastPrimaryNodes).Any())
+            ReportViolation($"I30: the primary view {string.Join(',', members)} shares no member with the previous one, {string.Join(',', _lastPrimaryNodes)}");
+        _lastPrimaryNodes = members;
+    }
+
+    private void CheckUniqueness()
+    {
+        if (!ChecksUniqueness) return;
+        _lastPrimary = [];
+        foreach (var node in Running)
+        {
+            if (!node.Core!.State.IsQuorate) continue;
+            if (_lastPrimary.Length > 0 && !_lastPrimary.Intersect(node.Log!.Members).Any())
+                ReportViolation($"I29: two disjoint partitions are quorate: {string.Join(',', _lastPrimary.Select(n => n.Id))} and {string.Join(',', node.Log!.Members.Select(n => n.Id))}");
+            _lastPrimary = node.Log!.Members;
+        }
+    }
+
+    /// <summary>Simulates the witness. It grants its votes to one ring, and to another only when no node counts them or could count them after late messages arrive, because real leases outlast such delays. It tracks the highest voting configuration number that a node has persisted and refuses rings that know only lower ones.</summary>
+    private void SimulateWitness()
+    {
+        foreach (var node in Running.Where(node => node.PendingTransition is null))
+        {
+            if (_random.Next(3) != 0) continue;
+            _witnessVotingNumber = Math.Max(_witnessVotingNumber, PersistedVotingNumberOf(node));
+            node.Core!.OnWitnessVotingNumber(_witnessVotingNumber, node);
+            var isFree = Running.All(other => other.Log == node.Log || !(other.Core!.State.WitnessGranted || other.HoldsGrant || other.HasPendingWitnessMessage));
+            var isCurrent = Running.Any(other => other.Log == node.Log && PersistedVotingNumberOf(other) >= _witnessVotingNumber);
+            var grants = isFree && isCurrent && _random.Next(4) != 0;
+            if (grants && _chosenByWitness != node.Log?.Id) (_chosenByWitness, _grants) = (node.Log?.Id, _grants + 1);
+            node.HoldsGrant = grants;
+            node.Core.OnWitness(Now, grants ? new WitnessResponse(node.Log?.Id ?? RingId.None, true, _grants, "chosen") : null, node);
+        }
+    }
+
+    private static ulong PersistedVotingNumberOf(SimulatedQuorumNode node) => node.Durable is { } record ? record.Pending.Select(voting => voting.Number).Append(record.Voting.Number).Max() : 0;
+
+    private void ReportViolation(string message) => throw new GuaranteeViolatedException($"{message}\n{string.Join('\n', _trace.TakeLast(60))}");
+}
