@@ -3,7 +3,7 @@
 #   ./test.sh                    everything that guards a commit, in less than 25 minutes on two cores
 #   ./test.sh STAGE...           only these stages, after an incremental build
 #   ./test.sh system [PART...]   the slow tests on real systems (tests/system/parts.sh), as root; about an hour
-#   ./test.sh deep               the long searches, for hours; writes docs/proof.md
+#   ./test.sh deep               the long searches, for hours; writes docs/test-report.md
 # Stages and tests read the mode from MEMBERSHIP_TEST_DEPTH: commit, system or deep.
 #
 # To add tests: an xunit project below tests/ with <IsTestProject>true</IsTestProject> that is in Membership.sln is found by itself; its name does not count.
@@ -218,7 +218,7 @@ stage_mutants() {
     if [[ $depth == deep ]]; then tests/coyote/mutants/run.sh --cpu 60; else tests/coyote/mutants/run.sh --check; fi
 }
 
-# The totals of the deep run go into docs/proof.md, between its two marks; all that was said stays in the logs of the stages.
+# The totals of the deep run go into docs/test-report.md, between its two marks; all that was said stays in the logs of the stages.
 stage_proof() {
     local out=.build/proof.md
     {
@@ -230,10 +230,10 @@ stage_proof() {
         proof_row 'the same suites on Microsoft Coyote' coyote "$(grep ' distinct schedules$' .build/stage-coyote.log)"
         proof_row 'soak runs' soak "$soak_seeds of $soak_time each"
         proof_row fuzzer fuzz "$(sed -n 's/^fuzzer: \(.*executions in\)/\1/p' .build/stage-fuzz.log)"
-        proof_row 'planted bugs' mutants "$(grep -c '^| [0-9]' .build/stage-mutants.log) planted, $(grep -c '^| none (control)' .build/stage-mutants.log) controls without one"
+        proof_row mutants mutants "$(grep -c '^| [0-9]' .build/stage-mutants.log) mutants, $(grep -c '^| none (control)' .build/stage-mutants.log) controls without one"
     } >"$out"
-    awk -v new="$out" '/^<!-- deep run: end -->/ { skip = 0 } !skip { print } /^<!-- deep run: begin -->/ { while ((getline line < new) > 0) print line; skip = 1 }' docs/proof.md >.build/proof-new.md &&
-        grep -q '^<!-- deep run: end -->' .build/proof-new.md && cp .build/proof-new.md docs/proof.md || return 1
+    awk -v new="$out" '/^<!-- deep run: end -->/ { skip = 0 } !skip { print } /^<!-- deep run: begin -->/ { while ((getline line < new) > 0) print line; skip = 1 }' docs/test-report.md >.build/proof-new.md &&
+        grep -q '^<!-- deep run: end -->' .build/proof-new.md && cp .build/proof-new.md docs/test-report.md || return 1
     echo "0 passed, 0 failed, 0 skipped"
 }
 

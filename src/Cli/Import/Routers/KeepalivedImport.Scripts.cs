@@ -43,7 +43,7 @@ internal sealed partial class KeepalivedImport
     private void ReportStandbyBehavior(KeepalivedLine line)
     {
         if (line.Key is "notify" or "notify_backup")
-            Report(NoteKind.Decision, line.Origin, $"{line.Origin.Text}: runs when a node releases the virtual IP, but no longer when a node starts as the standby; if the script demotes a database to a replica or stops a service, run it at boot too: docs/operating/from-keepalived.md, \"Scripts of the machine that stands by\"");
+            Report(NoteKind.Decision, line.Origin, $"{line.Origin.Text}: runs when a node releases the virtual IP, but no longer when a node starts as the standby; if the script demotes a database to a replica or stops a service, run it at boot too: docs/operating/from-keepalived.md, \"Notify scripts on the standby\"");
         else
             Report(NoteKind.Difference, line.Origin, $"{line.Origin.Text}: runs whenever the node releases the virtual IP, for any reason");
     }

@@ -111,7 +111,7 @@ public sealed class FencingHistoryTests : IDisposable
 
     private FencingHistory CreateHistory(bool load = false)
     {
-        var history = new FencingHistory(_directory.FullName, static node => $"n{node}", static text => text.Replace("node ", "n", StringComparison.Ordinal), () => _failures++, _time);
+        var history = new FencingHistory(_directory.FullName, static node => $"n{node}", static text => Daemon.Views.ReplicatedText.WithNames(text, static node => $"n{node}"), () => _failures++, _time);
         if (load) history.Load();
         return history;
     }

@@ -25,7 +25,7 @@ public sealed class ChangedNodesTests
         var views = new ProtoViews(current);
         var builder = new StatusResponseBuilder(new DaemonIdentity(current, current.Value.Nodes[0], Incarnation, AllowFaultInjection: false), views, new ProtoQuorum(current, views));
         var view = new View(ViewId.Regular(new RingId(new NodeId(1), 1, 1)), [Member(1), Member(3)], null, [], []);
-        var state = new QuorumState(view, true, 2, 2, 3, "2 of 3 votes of nodes 1 and 3", [new(new NodeId(1), 1, true), new(new NodeId(3), 1, true)], 1, false, false, []);
+        var state = new QuorumState(view, true, 2, 2, 3, $"2 of 3 votes of nodes {new NodeId(1)} and {new NodeId(3)}", [new(new NodeId(1), 1, true), new(new NodeId(3), 1, true)], 1, false, false, []);
 
         current.Value = Nodes(1, 2).WithNonVotingNodes([Nodes(4).Nodes[0]]);
         var status = builder.Build(null, isFresh: false, new QuorumHistoryEntry(state, new InstalledView(view, 1, 0, 0), 1, 0), [], default, 0);
