@@ -76,7 +76,7 @@ build_generation() {
         mv "$build/stamp.new" "$build/current/stamp"
         return
     fi
-    command -v dotnet >/dev/null || { say "the .NET SDK is not installed (no 'dotnet' in PATH); see README.md, \"Build\""; exit 69; }
+    command -v dotnet >/dev/null || { say "the .NET SDK is not installed (no 'dotnet' in PATH); see README.md, \"Build and test\""; exit 69; }
     lend_home
     number=$(find "$build" -maxdepth 1 -name 'gen-*' -printf '%f\n' | sed 's/gen-//' | sort -n | tail -1)
     next=$build/gen-$((${number:-0} + 1))
