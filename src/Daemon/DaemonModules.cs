@@ -53,8 +53,8 @@ internal sealed class DaemonModules
         All =
         [
             new LockModule(node, parts.Locks, new SessionNames(() => reload.Keys), fastPath),
-            new ResourceAbility(node, Startup, resources, operations, CreateKeeperSession()),
-            new FencingAbility(node, resources, operations),
+            new ResourceModule(node, Startup, resources, operations, CreateKeeperSession()),
+            new FencingModule(node, resources, operations),
             _membership,
             new QuorumApi(Host, records.QuorumStates, node.QuorumFormatter, Incarnation),
             _groups,

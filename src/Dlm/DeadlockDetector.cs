@@ -21,7 +21,7 @@ internal sealed class DeadlockDetector
     private readonly HashSet<LockQueue> _uncontendedQueues = [];                       // locks on which the target has an entry that nobody waits for
     private Dictionary<LockEntry, (int Compared, int All)> _checkedWaiters = [];    // per waiter: the modes already checked against it and those ahead of it, and the modes that they request
     private Dictionary<LockQueue, (int Compared, LockEntry? Except)> _checkedHolders = [];
-    private readonly Dictionary<(LockOwner, ulong), (List<LockEntry> Way, int From)> _pathsToTarget = [];   // work units known to wait for the target, each with its path
+    private readonly Dictionary<(LockOwner, ulong), (List<LockEntry> Path, int From)> _pathsToTarget = [];   // work units known to wait for the target, each with its path
     private (LockOwner? Owner, ulong Work) _target;
     private bool _hasNoWaiters;
     private bool _hasSearchedAllWaits;
@@ -106,7 +106,7 @@ internal sealed class DeadlockDetector
     }
 
     private List<LockEntry>? CachedPathVia(LockEntry cause, LockEntry blocker) =>
-        !blocker.Owner.IsLost && !blocker.Owner.HasEnded && _pathsToTarget.TryGetValue((blocker.Owner, blocker.WorkUnit), out var known) ? [cause, .. known.Way.Skip(known.From)] : null;
+        !blocker.Owner.IsLost && !blocker.Owner.HasEnded && _pathsToTarget.TryGetValue((blocker.Owner, blocker.WorkUnit), out var known) ? [cause, .. known.Path.Skip(known.From)] : null;
 
     /// <summary>Searches breadth-first for a path from a waiting entry back to its own work unit. Returns null if there is none.</summary>
     private List<LockEntry>? SearchFrom(LockEntry first)

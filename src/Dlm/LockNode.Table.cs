@@ -66,7 +66,7 @@ public sealed partial class LockNode
         _wasInterrupted |= IsLeaseExpired;
         if (!_wasInterrupted) return;
 
-        // A migrating client that has not yet been told of its locks still uses the lease from its previous node. That lease's end is known only in the next view.
+        // A migrating client that has not yet been notified of its locks still uses the lease from its previous node. That lease's end is known only in the next view.
         foreach (var (session, migrating) in _sessions.Where(static session => session.Value is { ResumeOperation: > 0, HasLostLocks: false }))
         {
             if (_table.LocksOf(IdOf(session)).Any(static entry => entry.Held is not null)) MarkLocksLost(migrating, Instant.Never);

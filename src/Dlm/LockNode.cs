@@ -7,7 +7,7 @@ namespace Membership.Dlm;
 
 /// <summary>The lock manager of one node: the replicated lock table, and the sessions of this daemon's clients.</summary>
 /// <remarks>
-/// Single-threaded; performs no I/O. A session is told only what the next primary view will also know, so events ordered during a view change are withheld until that view starts.
+/// Single-threaded; performs no I/O. A session is notified only of events that the next primary view will also know, so events ordered during a view change are withheld until that view starts.
 /// A session lives as long as its client renews its lease. It loses all its locks if it misses a renewal, or if this node's lease expires while it holds a lock.
 /// In both cases the client detects the loss by its own clock.
 /// </remarks>
@@ -46,7 +46,7 @@ public sealed partial class LockNode : ILargeTable
 
     /// <summary>
     /// True if this node's lease has expired. If that happens outside a primary view, other nodes may have reassigned every lock that the table lists for this node's sessions,
-    /// including grants and releases that the sessions have not yet been told of. Inside a primary view the sessions still own those locks.
+    /// including grants and releases that the sessions have not yet been notified of. Inside a primary view the sessions still own those locks.
     /// </summary>
     public bool IsLeaseExpired
     {

@@ -38,7 +38,7 @@ public static class ProtocolFeatures
     /// <summary>Messages, reports and records of the replicated tables carry their protocol version and additional fields.</summary>
     public const uint VersionedTables = ProtocolVersions.V1;
 
-    /// <summary>The replicated tables tell members that come from different primary views apart when they merge.</summary>
+    /// <summary>The replicated tables distinguish members that come from different primary views when they merge.</summary>
     public const uint DivergenceTracking = ProtocolVersions.V1;
 
     /// <summary>Confirmations that earlier leases have expired also count in a transitional view, and the table is then written to disk.</summary>

@@ -8,7 +8,7 @@ namespace Membership.Quorum;
 /// A grant expires by this node's clock even if the code that renews it hangs. The expiry is announced before any other input is handled, so all members reach the same quorum state (I32),
 /// and a lease that depends only on this node's grant ends with that grant. A full send queue can delay the announcement. If it is not delivered within the failure detection time (link_down),
 /// the ring is re-formed, because the witness may give its votes to another partition once it has waited for that detection.</para>
-/// <para>Two consecutive primary views that both need the witness may have no node in common. The witness therefore tells each node the latest grant that went to a ring without that node.
+/// <para>Two consecutive primary views that both need the witness may have no node in common. The witness therefore sends each node the latest grant that went to a ring without that node.
 /// If no member knows of that grant, an absent node may have started an exclusive resource. Such nodes are recorded until they rejoin or an operator confirms that they are down.</para>
 /// </content>
 public sealed partial class QuorumNode

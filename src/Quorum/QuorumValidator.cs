@@ -6,7 +6,7 @@ namespace Membership.Quorum;
 public static class QuorumValidator
 {
     /// <summary>Returns every error in the settings, each with its fix; empty if the settings are valid. <c>Key</c> is the configuration path, for example <c>quorum.mode</c>.</summary>
-    public static IReadOnlyList<(string Key, string Mistake)> Check(QuorumOptions options)
+    public static IReadOnlyList<(string Key, string Message)> Check(QuorumOptions options)
     {
         List<(string, string)> errors = [];
         if (options.Voters.Any(voter => voter.Votes > QuorumOptions.VotesMax) || options.WitnessVotes > QuorumOptions.VotesMax)

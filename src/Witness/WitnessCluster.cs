@@ -222,7 +222,7 @@ public sealed class WitnessCluster
     /// <summary>Returns how long after receiving a report the witness must withhold its votes from other partitions. This is the lease plus the time for the other members to detect that the grant holder has failed, plus the drift margin.</summary>
     public static TimeSpan HoldTimeOf(SessionHello hello) => ClockDrift.AddMargin(hello.Lease + hello.Settle);
 
-    /// <summary>Grants the votes to a ring. With the first grant, nodes are not told that no earlier grant excluded them, because the witness may have lost its disk and its earlier grants with it.</summary>
+    /// <summary>Grants the votes to a ring. With the first grant, the witness does not assure nodes that no earlier grant excluded them, because it may have lost its disk and its earlier grants with it.</summary>
     private void GrantTo(RingId ring, IReadOnlyList<WeightedMember> members)
     {
         var before = _holder;

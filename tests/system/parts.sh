@@ -60,7 +60,7 @@ stage_native() {
 
 # Histories in which an exclusive resource could get a second owner. Each script counts as one test.
 stage_owners() {
-    local script scripts=(tests/system/SplitBrainSuites/*.sh) failures=0
+    local script scripts=(tests/system/SplitBrain/*.sh) failures=0
     if ((EUID != 0)); then
         echo "skipped: these scripts create namespaces, which needs root"
         echo "0 passed, 0 failed, ${#scripts[@]} skipped"

@@ -6,7 +6,7 @@ namespace Membership.Cli.Demo;
 /// <param name="Minority">The nodes that are partitioned from all others. Empty if there is no partition.</param>
 /// <param name="OneWay">A one-way link failure: the first node receives nothing from the second, but the reverse direction works. Null if there is none.</param>
 /// <param name="Loss">The fraction of incoming packets that every node drops, 0 to 1.</param>
-internal sealed record FaultPlan(IReadOnlyList<int> Minority, (int Deaf, int Unheard)? OneWay, double Loss)
+internal sealed record FaultPlan(IReadOnlyList<int> Minority, (int Receiver, int Sender)? OneWay, double Loss)
 {
     /// <summary>A plan without faults.</summary>
     public static FaultPlan None { get; } = new([], null, 0);
@@ -23,7 +23,7 @@ internal sealed record FaultPlan(IReadOnlyList<int> Minority, (int Deaf, int Unh
             if (peer != node && Minority.Contains(peer) != Minority.Contains(node)) faults.Add(DropAll(peer, Direction.Unspecified));
         }
 
-        if (OneWay is { } failedLink && failedLink.Deaf == node) faults.Add(DropAll(failedLink.Unheard, Direction.In));
+        if (OneWay is { } failedLink && failedLink.Receiver == node) faults.Add(DropAll(failedLink.Sender, Direction.In));
         if (Loss > 0) faults.Add(new Fault { Direction = Direction.In, Loss = Loss });
         return faults;
     }
@@ -38,7 +38,7 @@ internal sealed record FaultPlan(IReadOnlyList<int> Minority, (int Deaf, int Unh
             parts.Add($"network partition {DemoText.FormatNodes(others)} | {DemoText.FormatNodes(Minority)}");
         }
 
-        if (OneWay is { } failedLink) parts.Add($"n{failedLink.Deaf} cannot receive from n{failedLink.Unheard}");
+        if (OneWay is { } failedLink) parts.Add($"n{failedLink.Receiver} cannot receive from n{failedLink.Sender}");
         if (Loss > 0) parts.Add($"{Loss:P0} packet loss on all nodes");
         return parts.Count == 0 ? "none" : string.Join(", ", parts);
     }

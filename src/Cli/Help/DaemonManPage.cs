@@ -14,7 +14,7 @@ internal static class DaemonManPage
         ("--page", "HOST:PORT", "The HTTP listen address for /metrics, /livez, /readyz and /healthz (default: api.page in the configuration, otherwise disabled)."),
         ("--log-format", "FORMAT", "text, json or systemd (default: systemd under a service manager, otherwise text)."),
         ("--log-level", "LEVEL", "error, warning, information, debug or trace (default information)."),
-        ("--accept-new-identity", "", "Start as a new node even if the state directory belongs to another node or cannot be read."),
+        ("--accept-new-identity", "", "Start as a new node if both copies of a state file are unreadable."),
         ("--allow-fault-injection", "", "Enable fault injection: clients may drop packets and freeze this daemon. Not for production."),
         ("--witness", "", "Run as a witness (quorum arbitrator) on a third site instead of as a node. Requires a witness configuration."),
         ("--check-config", "[FILE]", "Validate the configuration, print all errors and exit: 0 if valid, 78 if not."),

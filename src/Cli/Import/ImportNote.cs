@@ -9,7 +9,7 @@ internal sealed record OriginalLine(string File, int Number, string Text);
 /// <summary>The severity of an import note, most urgent first. Notes appear in this order on the terminal and in the generated file.</summary>
 internal enum NoteKind
 {
-    /// <summary>An error that must be fixed before a configuration can be generated.</summary>
+    /// <summary>An error that must be fixed before a configuration can be generated. The JSON output contains this name.</summary>
     Mistake,
 
     /// <summary>The operator must make a decision or take a manual step. Otherwise something is missing, is not migrated or causes harm.</summary>

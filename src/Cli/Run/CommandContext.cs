@@ -57,7 +57,7 @@ internal sealed record CommandContext(CliHost Host, string Socket, TimeSpan Time
     /// <summary>Prints the command's result as one JSON object or as a line of text.</summary>
     public void WriteResult(Action<Utf8JsonWriter> json, string text) => Host.Out.WriteLine(Json ? JsonText.FormatObject(json) : Escape.ForTerminal(text));
 
-    /// <summary>Prints the command's result as one JSON object or as a drawn screen.</summary>
+    /// <summary>Prints the command's result as one JSON object or as formatted text.</summary>
     public void WriteResult(Action<Utf8JsonWriter> json, Func<Screen> draw)
     {
         if (Json)

@@ -23,7 +23,7 @@ internal static class ReplayProgram
         var difference = Replay(path, file);
         if (difference is null)
         {
-            output.WriteLine($"Replayed {decisionCount} decisions of node {file.Header.Node} (version {file.Header.Version}) from {FormatTime(file.Steps[0].At)} to {FormatTime(file.Steps[^1].At)}. This version ({DaemonVersion.Text}) makes the same decisions.");
+            output.WriteLine($"Replayed {Plural.Format(decisionCount, "decision")} of node {file.Header.Node} (version {file.Header.Version}) from {FormatTime(file.Steps[0].At)} to {FormatTime(file.Steps[^1].At)}. This version ({DaemonVersion.Text}) makes the same decisions.");
             return ExitCode.Ok;
         }
 

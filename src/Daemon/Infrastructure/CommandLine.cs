@@ -43,7 +43,7 @@ internal sealed record CommandLine
           --page HOST:PORT         HTTP address for /metrics, /livez, /readyz, /healthz (default: api.page in the configuration, otherwise off)
           --log-format FORMAT      text, json or systemd (default: systemd when run by systemd, otherwise text)
           --log-level LEVEL        error, warning, information, debug or trace (default information)
-          --accept-new-identity    start as a new node even if the state directory belongs to another node
+          --accept-new-identity    start as a new node if both copies of a state file are unreadable
           --allow-fault-injection  for tests only: allow clients to drop UDP packets and freeze this daemon
           --witness                run as a quorum witness on a third site instead of as a node; uses
                                    {DefaultWitnessConfig} and {DefaultWitnessStateDirectory}

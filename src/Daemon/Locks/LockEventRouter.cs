@@ -27,7 +27,7 @@ internal sealed class LockEventRouter
         wakes.Raise(client.ResponsesReady);
     }
 
-    /// <summary>Tells the clients that can migrate that this daemon is shutting down. Completes when all of them have left with their locks.</summary>
+    /// <summary>Notifies the clients that can migrate that this daemon is shutting down. Completes when all of them have left with their locks.</summary>
     public Task MigrateSessionsAsync()
     {
         var migrating = _clients.Values.Where(static client => client.CanMigrate).ToList();

@@ -11,7 +11,7 @@ internal sealed partial class DatagramIo
     private readonly UnconfiguredNodes _unconfiguredNodes = new();
     private Instant _routeCheckWindowStart;
     private int _failedRouteChecks;
-    private (int Position, LinkId? Link, PeerRoute Way) _unverifiedSender;   // The unverified sender whose datagram is being processed. A null link means none.
+    private (int Position, LinkId? Link, PeerRoute Route) _unverifiedSender;   // The unverified sender whose datagram is being processed. A null link means none.
 
     /// <summary>The unconfigured nodes that recently sent handshakes. See <see cref="IRingTransport.UnconfiguredNodes"/>.</summary>
     public IReadOnlyList<NodeId> UnconfiguredNodes => _unconfiguredNodes.GetRecent(_now);
@@ -79,7 +79,7 @@ internal sealed partial class DatagramIo
                 remaining = remaining.Without(position);
             }
 
-            var other = _unverifiedSender.Link == link && _unverifiedSender.Position == position ? _unverifiedSender.Way : book.GetConfiguredRoute(position);
+            var other = _unverifiedSender.Link == link && _unverifiedSender.Position == position ? _unverifiedSender.Route : book.GetConfiguredRoute(position);
             if (other != route) SendHandshakes(other, datagrams, segmentBytes);
         }
 

@@ -177,7 +177,7 @@ internal sealed class StateDirectory : IReservationStore, IDisposable
         if (!acceptNewIdentity)
         {
             throw new StateException(ExitCode.BadState, $"{_directory.Path}: neither {files.Name}.0 nor {files.Name}.1 is readable, so {unknown}. "
-                + $"The daemon does not start, because {danger}. Fix: restore the directory. If its content is lost, start once with "
+                + $"The daemon does not start, because {danger}. Fix: make the files readable again. If their content is lost, start once with "
                 + "--accept-new-identity (the files are then kept as *.unreadable).");
         }
 

@@ -163,8 +163,10 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceFeed feed) : Proto.W
 
     private static void EnsureResourceExists(ResourceSnapshot known, string name)
     {
-        if (known.State.Resources.Any(resource => resource.Spec.Name == name)) return;
-        throw RichError.Of(StatusCode.NotFound, "RESOURCE_NOT_FOUND", $"resource {name} not found; known resources: {string.Join(", ", known.State.Resources.Select(static resource => resource.Spec.Name))}.", ("resource", name)).ToException();
+        var names = known.State.Resources.Select(static resource => resource.Spec.Name).ToList();
+        if (names.Contains(name)) return;
+        var hint = names.Count == 0 ? "no resources are configured" : $"known resources: {string.Join(", ", names)}";
+        throw RichError.Of(StatusCode.NotFound, "RESOURCE_NOT_FOUND", $"resource {name} not found; {hint}.", ("resource", name)).ToException();
     }
 
     private string NameOf(NodeId nodeId) => node.Current.GetDisplayName(nodeId);

@@ -24,8 +24,8 @@ public sealed class InstallTests(PackageFolder packages) : IClassFixture<Package
             Google.Rpc.Status details = new() { Code = (int)Google.Rpc.Code.Aborted };
             Console.WriteLine($"{channel.State} {new RpcException(status).StatusCode} {details.Code}");
 
-            var nobody = Path.Combine(AppContext.BaseDirectory, "none.sock");
-            await using var client = MembershipClient.Create(new MembershipClientOptions { Endpoint = "unix://" + nobody });
+            var missingSocket = Path.Combine(AppContext.BaseDirectory, "none.sock");
+            await using var client = MembershipClient.Create(new MembershipClientOptions { Endpoint = "unix://" + missingSocket });
             try
             {
                 await client.GetStatusAsync();

@@ -5,7 +5,6 @@ using Membership.Quorum;
 using Membership.Totem;
 using Membership.V1;
 using Membership.Witness;
-using WitnessAnswer = Membership.Quorum.WitnessResponse;
 
 namespace Membership.Virtual.Witness;
 
@@ -194,7 +193,7 @@ public sealed class VirtualWitness
 
         public bool HasNotified { get; set; }
 
-        public (WitnessAnswer? Belief, Instant Until) NotifiedResponse { get; set; }
+        public (WitnessResponse? Belief, Instant Until) NotifiedResponse { get; set; }
 
         public void Start(int generation)
         {

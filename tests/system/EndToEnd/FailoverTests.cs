@@ -58,7 +58,7 @@ public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
     private bool HasVirtualIp(int host) => Cluster.Network.HasAddress(host, Address) && Cluster.Node(host).IsRunning;
 
     /// <summary>Pings the virtual IP while a fault is injected. Returns the time and the source MAC address of each reply.</summary>
-    private async Task<IReadOnlyList<(double At, string Card)>> PingDuringAsync(Func<Task> injectFault)
+    private async Task<IReadOnlyList<(double At, string MacAddress)>> PingDuringAsync(Func<Task> injectFault)
     {
         var file = Path.Combine(Cluster.Folder, "answers.pcap");
         await using (await PacketCapture.StartAsync(Cluster.Network, 0, file))
@@ -110,11 +110,11 @@ public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
         return length > header && message[header] == EchoReply;
     }
 
-    private void AssertOwnersDoNotOverlap(IReadOnlyList<(double At, string Card)> replies, int owners)
+    private void AssertOwnersDoNotOverlap(IReadOnlyList<(double At, string MacAddress)> replies, int owners)
     {
-        var changes = replies.Zip(replies.Skip(1)).Where(pair => pair.First.Card != pair.Second.Card).ToList();
-        foreach (var (last, first) in changes) Output.WriteLine($"downtime of {(first.At - last.At) * 1000:F0} ms between {last.Card} and {first.Card}");
-        Assert.Equal(owners, replies.Select(reply => reply.Card).Distinct().Count());
+        var changes = replies.Zip(replies.Skip(1)).Where(pair => pair.First.MacAddress != pair.Second.MacAddress).ToList();
+        foreach (var (last, first) in changes) Output.WriteLine($"downtime of {(first.At - last.At) * 1000:F0} ms between {last.MacAddress} and {first.MacAddress}");
+        Assert.Equal(owners, replies.Select(reply => reply.MacAddress).Distinct().Count());
         Assert.Equal(owners - 1, changes.Count);   // No previous owner replied after its successor had started.
     }
 }

@@ -54,7 +54,7 @@ public sealed class ValidatorTests
             _ => Options(4) with { TieBreaker = TieBreakerKind.List, TieBreakerNodes = [new NodeId(9)] },
         };
 
-        Assert.Contains(QuorumValidator.Check(options), error => error.Key == key && error.Mistake.EndsWith('.'));
+        Assert.Contains(QuorumValidator.Check(options), error => error.Key == key && error.Message.EndsWith('.'));
     }
 
     [Fact]

@@ -3,10 +3,10 @@ using Xunit;
 
 namespace Membership.Repo.Tests;
 
-/// <summary>The parts and arrows of docs/architecture.md, read from the project files.</summary>
+/// <summary>Checks the project files against the projects and dependencies that docs/architecture.md allows.</summary>
 public class ArrowTests
 {
-    /// <summary>What each project may reference directly; whatever those reference is allowed too (arrows are transitive).</summary>
+    /// <summary>The projects that each project may reference. The permission is transitive.</summary>
     private static readonly Dictionary<string, string[]> Arrows = new()
     {
         ["Links"] = [],
@@ -45,7 +45,7 @@ public class ArrowTests
     {
         var name = NameOf(path);
 
-        Assert.True(Arrows.ContainsKey(name), $"{path} is not among the parts of docs/architecture.md");
+        Assert.True(Arrows.ContainsKey(name), $"{path} is not among the projects in docs/architecture.md");
         var allowed = Closure(name);
         var references = References(path, "ProjectReference").Select(NameOf);
 
@@ -62,7 +62,7 @@ public class ArrowTests
         if (isCore) Assert.Empty(References(path, "PackageReference"));
     }
 
-    // A linked file would be a dependency that the test above cannot see.
+    // A linked source file would be a dependency that the check of project references cannot detect.
     [Theory]
     [MemberData(nameof(Projects))]
     public void Project_compiles_no_source_file_of_another_project(string path) =>

@@ -2,10 +2,10 @@ using System.Text;
 
 namespace Membership.Repo.Tests;
 
-/// <summary>Reads C# just well enough to tell code from comments and text.</summary>
+/// <summary>A minimal C# scanner that separates code from comments and literals.</summary>
 internal static class CSharpText
 {
-    /// <summary>The code alone: comments and the inside of string and character literals are blanked, line breaks stay.</summary>
+    /// <summary>Replaces comments and string and character literals with spaces. Line breaks are kept.</summary>
     public static string CodeOnly(string source)
     {
         var code = new StringBuilder(source.Length);

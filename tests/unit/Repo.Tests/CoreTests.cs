@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.Repo.Tests;
 
-/// <summary>A core is a deterministic state machine. The analyzer bans calls; these tests ban what it cannot see.</summary>
+/// <summary>Checks that the protocol cores stay deterministic state machines. These tests cover constructs that the banned-API analyzer cannot detect.</summary>
 public partial class CoreTests
 {
     private static readonly string[] Cores = ["Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover", "Node", "Witness"];

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.Repo.Tests;
 
-/// <summary>What the formatter would change and no analyzer of the build reports.</summary>
+/// <summary>Checks formatting rules that no analyzer reports during the build.</summary>
 public partial class FormatTests
 {
     private const int ColumnsMax = 140;
@@ -13,7 +13,7 @@ public partial class FormatTests
 
     private static IEnumerable<string> Files => Folders.SelectMany(folder => Repository.Files(folder, ".cs"));
 
-    // The resource table is not checked yet. The programs under Data are recorded as an earlier release had them.
+    // src/Failover is not checked yet. The programs under Data are unchanged copies from an earlier release.
     [Fact]
     public void Lines_fit_in_140_columns_apart_from_string_literals()
     {
@@ -70,7 +70,7 @@ public partial class FormatTests
         return names.SequenceEqual(names.OrderBy(name => name != "System" && !name.StartsWith("System.", StringComparison.Ordinal)).ThenBy(name => name, StringComparer.OrdinalIgnoreCase));
     }
 
-    /// <summary>Plain directives: aliases and static ones stand behind them.</summary>
+    /// <summary>Matches ordinary using directives. Aliases and static directives follow those and are not matched.</summary>
     [GeneratedRegex(@"^using (?<name>[\w.]+);", RegexOptions.Multiline)]
     private static partial Regex Using();
 

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Membership.Repo.Tests;
 
-/// <summary>The files of this repository, as the tests read them: sources and documents, nothing that a build made.</summary>
+/// <summary>Gives tests access to the repository's sources and documents. Build output is excluded from the file lists.</summary>
 internal static class Repository
 {
     private static readonly string[] BuiltFolders = ["bin", "obj", ".git", ".build", "artifacts", "node_modules", "TestResults", "__pycache__", ".venv"];
@@ -12,24 +12,24 @@ internal static class Repository
         ".ts", ".py", ".service", ".conf", ".1", ".5", ".7", ".8", ".toml", ".editorconfig", ".gitignore", ".gitattributes", "",
     ];
 
-    /// <summary>The folder that holds Membership.sln.</summary>
+    /// <summary>The repository's root folder, which contains Membership.sln.</summary>
     public static string Root { get; } = FindRoot();
 
-    /// <summary>Every text file, as a path relative to <see cref="Root"/> with forward slashes, in order.</summary>
+    /// <summary>The sorted paths of all text files, relative to <see cref="Root"/> and with forward slashes.</summary>
     public static IReadOnlyList<string> TextFiles { get; } =
         [.. Walk(Root).Where(path => TextExtensions.Contains(Path.GetExtension(path))).Select(Relative).Order(StringComparer.Ordinal)];
 
-    /// <summary>Every text file below <paramref name="folder"/> with the extension.</summary>
+    /// <summary>Returns the text files under <paramref name="folder"/> that have the given extension.</summary>
     public static IEnumerable<string> Files(string folder, string extension) =>
         TextFiles.Where(path => path.StartsWith(folder + "/", StringComparison.Ordinal) && path.EndsWith(extension, StringComparison.Ordinal));
 
-    /// <summary>The content of one file of the repository.</summary>
+    /// <summary>Reads a file, given its path relative to the repository root.</summary>
     public static string Read(string path) => File.ReadAllText(Path.Combine(Root, path));
 
-    /// <summary>The lines of one file of the repository.</summary>
+    /// <summary>Reads the lines of a file, given its path relative to the repository root.</summary>
     public static string[] Lines(string path) => File.ReadAllLines(Path.Combine(Root, path));
 
-    /// <summary>Does the file or folder exist?</summary>
+    /// <summary>Returns whether a file or folder exists at a path relative to the repository root.</summary>
     public static bool Has(string path) => File.Exists(Path.Combine(Root, path)) || Directory.Exists(Path.Combine(Root, path));
 
     private static string Relative(string path) => Path.GetRelativePath(Root, path).Replace('\\', '/');
@@ -51,6 +51,6 @@ internal static class Repository
             if (File.Exists(Path.Combine(folder, "Membership.sln"))) return folder;
         }
 
-        throw new DirectoryNotFoundException($"no Membership.sln above {thisFile}: the tests read the sources they were built from");
+        throw new DirectoryNotFoundException($"Membership.sln not found in any parent folder of {thisFile}; these tests need the source tree that they were built from");
     }
 }

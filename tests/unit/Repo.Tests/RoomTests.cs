@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Membership.Repo.Tests;
 
-/// <summary>The rooms of the daemon and of <c>mbr</c>, one folder for each ability, as the table in the README of each project lists them: a room uses only those below it.</summary>
+/// <summary>Checks the layering of the modules (one folder per feature) in the daemon and <c>mbr</c>. Each project's README lists its modules in a table, and a module may use only the modules listed below it.</summary>
 public partial class RoomTests
 {
     private static readonly string[] Projects = ["Daemon", "Cli"];
@@ -17,14 +17,14 @@ public partial class RoomTests
         var (project, room) = (path.Split('/')[0], path.Split('/')[1]);
         var rooms = Listed(project);
         var above = rooms.Take(rooms.IndexOf(room)).ToHashSet();
-        var onTop = Repository.Files($"src/{project}", ".cs").Where(path => path.Count(static letter => letter == '/') == 2).Select(Path.GetFileNameWithoutExtension).Where(static name => name != "Program").ToList();   // it has no type
+        var onTop = Repository.Files($"src/{project}", ".cs").Where(path => path.Count(static letter => letter == '/') == 2).Select(Path.GetFileNameWithoutExtension).Where(static name => name != "Program").ToList();   // Program.cs declares no type
 
         var wrong =
             from file in Repository.Files($"src/{project}/{room}", ".cs")
             let text = Repository.Read(file)
             from used in Used(project).Matches(text).Select(static found => found.Groups[1].Value).Where(above.Contains)
                 .Concat(onTop.Where(name => Regex.IsMatch(text, $@"^(?! *//).*(?<![.\w""]){name}\b(?!"")", RegexOptions.Multiline)))
-            select $"{file} uses {used}, which stands above {room} in src/{project}/README.md. Move what both need into the lowest room that knows it, or have it handed in.";
+            select $"{file} uses {used}, which is above {room} in src/{project}/README.md. Move the shared code into the lowest module that needs it, or inject the dependency.";
 
         Assert.Empty(wrong);
     }
@@ -47,7 +47,7 @@ public partial class RoomTests
             from file in Projects.SelectMany(static project => Repository.Files($"src/{project}", ".cs"))
             let named = Named().Match(Repository.Read(file))
             where named.Success && named.Groups[1].Value != $"Membership.{string.Join('.', file.Split('/')[1..^1])}"
-            select $"{file} says {named.Groups[1].Value}";
+            select $"{file} declares the namespace {named.Groups[1].Value}, which does not match its folder";
 
         Assert.Empty(wrong);
     }

@@ -3,13 +3,13 @@ using Xunit;
 
 namespace Membership.Repo.Tests;
 
-/// <summary>Rules for every source file that the compiler does not know.</summary>
+/// <summary>Checks source code conventions that the compiler does not enforce.</summary>
 public partial class SourceTests
 {
-    /// <summary>Each program has its own of these, with the same meaning.</summary>
+    /// <summary>Type names that may occur in several projects, because each program has its own type for the same purpose.</summary>
     private static readonly string[] OncePerProgram = ["CommandLine", "ExitCode", "Program", "StartException"];
 
-    /// <summary>Thousand of an event id -> the component whose facts it numbers (style: one range per component, never reused).</summary>
+    /// <summary>Maps each range of log event ids (the id divided by 1000) to the components that own it. A range is never reused.</summary>
     private static readonly Dictionary<int, string> EventRanges = new()
     {
         [1] = "Totem and Links",
@@ -59,7 +59,7 @@ public partial class SourceTests
             {
                 var id = int.Parse(found.Groups["id"].Value, System.Globalization.CultureInfo.InvariantCulture);
                 if (!seen.TryAdd(id, path)) wrong.Add($"event id {id} is used twice: {seen[id]} and {path}");
-                if (!EventRanges.ContainsKey(id / 1000)) wrong.Add($"event id {id} in {path} is in no component's range");
+                if (!EventRanges.ContainsKey(id / 1000)) wrong.Add($"event id {id} in {path} is outside the ranges assigned to components");
             }
         }
 
@@ -102,7 +102,7 @@ public partial class SourceTests
             from Match found in OuterTypeName().Matches(Repository.Read(path))
             group path.Split('/')[1] by found.Groups["name"].Value;
 
-        Assert.Empty(from type in types where type.Distinct().Count() > 1 && !OncePerProgram.Contains(type.Key) select $"{type.Key} stands in {string.Join(" and ", type.Distinct())}: say in its name which one it is");
+        Assert.Empty(from type in types where type.Distinct().Count() > 1 && !OncePerProgram.Contains(type.Key) select $"{type.Key} is declared in {string.Join(" and ", type.Distinct())}; give the types distinct names");
     }
 
     [Fact]

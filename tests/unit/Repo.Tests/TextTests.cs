@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Membership.Repo.Tests;
 
-/// <summary>What the documents say must be there, and what must not be in any file.</summary>
+/// <summary>Checks that the documentation is complete, that its references resolve, and that no file contains details of a developer's machine.</summary>
 public partial class TextTests
 {
     public static TheoryData<string> Documents => [.. Repository.TextFiles.Where(path => path.EndsWith(".md", StringComparison.Ordinal))];
@@ -64,7 +64,7 @@ public partial class TextTests
     {
         var reasons = Repository.Read("docs/adr/0002-dependencies.md");
         var packages = XDocument.Load(Path.Combine(Repository.Root, "Directory.Packages.props"))
-            .Descendants("PackageVersion").Select(version => version.Attribute("Include")!.Value).ToList(); // a PackageVersion without Include does not restore
+            .Descendants("PackageVersion").Select(version => version.Attribute("Include")!.Value).ToList(); // restore fails if a PackageVersion has no Include
 
         Assert.NotEmpty(packages);
         Assert.All(packages, package => Assert.Matches($@"(?m)^\| `{Regex.Escape(package)}` \|.+\|", reasons));
@@ -83,16 +83,16 @@ public partial class TextTests
             {
                 if (projects.ContainsKey(name)) project = name;
                 else if (projects.TryGetValue(project, out var code) && Regex.IsMatch(code, $@"(void|Task) {Regex.Escape(name)}\(")) named++;
-                else wrong.Add($"{name} is no test of \"{project}\": {line}");
+                else wrong.Add($"{name} is not a test in \"{project}\": {line}");
             }
 
-            if (named == 0) wrong.Add($"no test: {line}");
+            if (named == 0) wrong.Add($"the guarantee names no test: {line}");
         }
 
         Assert.Empty(wrong);
     }
 
-    // That the suites exist is tested where they are.
+    // The exploration tests check that the named suites exist.
     [Fact]
     public void Every_guarantee_names_a_suite_that_searches_for_its_violation_or_says_that_there_is_none()
     {
@@ -127,7 +127,7 @@ public partial class TextTests
     [GeneratedRegex("`[^`\n]*`")]
     private static partial Regex InlineCode();
 
-    // One letter of each word stands in a class, so that this file does not match itself.
+    // One letter of each word is in a character class, so that the pattern does not match this file.
     [GeneratedRegex(@"(?<![\w.}])/([w]ork|[r]oot|[h]ome)/\w|[n]uget\.org|[n]pmjs\.(org|com)|[p]ypi\.org|[p]ythonhosted\.org|proxy\.[g]olang\.org|[c]rates\.io|[d]eb\.debian\.org")]
     private static partial Regex MachineTrace();
 }

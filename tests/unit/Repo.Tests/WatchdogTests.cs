@@ -2,7 +2,7 @@ using Xunit;
 
 namespace Membership.Repo.Tests;
 
-/// <summary>A test that opened the watchdog of its machine would have it reset.</summary>
+/// <summary>Checks that no test can open a real watchdog device, which would reset the host that runs the tests.</summary>
 public class WatchdogTests
 {
     private const string Refusal = "MEMBERSHIP_NO_WATCHDOG";
@@ -10,7 +10,7 @@ public class WatchdogTests
     [Fact]
     public void Every_test_project_has_real_watchdogs_refused()
     {
-        Assert.NotNull(Environment.GetEnvironmentVariable(Refusal));   // this one is built as the others are
+        Assert.NotNull(Environment.GetEnvironmentVariable(Refusal));   // this project is built like every other test project
         Assert.Contains("tests/support/NoWatchdog.cs", Repository.Read("Directory.Build.targets"), StringComparison.Ordinal);
     }
 

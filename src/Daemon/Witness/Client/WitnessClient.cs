@@ -6,11 +6,11 @@ using Membership.Daemon.Ring;
 using Membership.Grpc.Tls;
 using Membership.KeeperContract;
 using Membership.Links;
+using Membership.Quorum;
 using Membership.Totem;
 using Membership.V1;
 using Membership.Witness;
 using Microsoft.Extensions.Logging;
-using WitnessAnswer = Membership.Quorum.WitnessResponse;
 
 namespace Membership.Daemon.Witness.Client;
 
@@ -48,7 +48,7 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
     private Task? _heuristics;
     private Instant _heuristicsDue;
     private Instant _retryAt;
-    private (WitnessAnswer? Response, Instant Until) _published;
+    private (WitnessResponse? Response, Instant Until) _published;
     private (RingId Ring, ulong Number) _publishedVotingNumber;
     private string _disconnectReason = "no session yet";
     private string _loggedVerdict = "";
@@ -345,7 +345,7 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         _ => "not decided",
     };
 
-    private sealed record Snapshot(bool IsConnected, WitnessAnswer? Response, string Reason, Instant Until, bool IsWitnessOutdated);
+    private sealed record Snapshot(bool IsConnected, WitnessResponse? Response, string Reason, Instant Until, bool IsWitnessOutdated);
 
     [SuppressMessage("Design", "CA1001", Justification = "Without a timer there is nothing to free, and late answers may still look at the token.")]
     private sealed class Session

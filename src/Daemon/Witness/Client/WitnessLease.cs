@@ -1,8 +1,8 @@
 using Membership.Links;
+using Membership.Quorum;
 using Membership.Totem;
 using Membership.V1;
 using Membership.Witness;
-using WitnessAnswer = Membership.Quorum.WitnessResponse;
 
 namespace Membership.Daemon.Witness.Client;
 
@@ -32,7 +32,7 @@ internal sealed class WitnessLease(SessionHello hello, IReadOnlyDictionary<ushor
     public RingId Ring => _observation?.View.Id.Ring ?? RingId.None;
 
     /// <summary>The grant or refusal for the current ring, to be passed to quorum. Null if there is none or the lease has expired.</summary>
-    public WitnessAnswer? CurrentResponse { get; private set; }
+    public WitnessResponse? CurrentResponse { get; private set; }
 
     /// <summary>The time at which a grant in <see cref="CurrentResponse"/> expires unless it is renewed.</summary>
     public Instant ExpiresAt => _expiresAt;
@@ -142,7 +142,7 @@ internal sealed class WitnessLease(SessionHello hello, IReadOnlyDictionary<ushor
         var until = report.At + TimeSpan.FromMilliseconds(Math.Min(response.LeaseMs, SafeLeaseDuration(response).TotalMilliseconds));
         if (isGranted && until <= now) return null; // the grant expired before it arrived
         _expiresAt = isGranted ? until : now;
-        CurrentResponse = new WitnessAnswer(Ring, isGranted, response.Epoch, Reason) { Era = isGranted ? response.Era : 0, LastGrantElsewhere = isGranted && response.HasElsewhere ? response.Elsewhere : null };
+        CurrentResponse = new WitnessResponse(Ring, isGranted, response.Epoch, Reason) { Era = isGranted ? response.Era : 0, LastGrantElsewhere = isGranted && response.HasElsewhere ? response.Elsewhere : null };
         return null;
     }
 

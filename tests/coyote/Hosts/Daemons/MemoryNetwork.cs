@@ -37,7 +37,7 @@ internal sealed class MemoryTransport : IRingTransport
     private readonly MemoryNetwork _network;
     private readonly Queue<(int From, LinkId Link, byte[] Bytes)> _receivedDatagrams = new();
     private readonly PollSet _wake = new(1);
-    private readonly List<(MemoryFastPathConnection Lane, IRingClient Client)> _clientsAwaitingData = [];
+    private readonly List<(MemoryFastPathConnection Connection, IRingClient Client)> _clientsAwaitingData = [];
     private NodeSet _closedTripwires = NodeSet.Empty;
     private bool _isDiscarded;
     private bool _isClosed;
@@ -69,14 +69,14 @@ internal sealed class MemoryTransport : IRingTransport
     {
         var thread = Thread ?? throw new InvalidOperationException(string.Create(CultureInfo.InvariantCulture, $"the node at position {Position} has no ring thread"));
         var until = nanoseconds is { } limit ? _network.World.Time.GetTimestamp() + limit : long.MaxValue;
-        thread.Wait(() => _receivedDatagrams.Count > 0 || _closedTripwires.Count > 0 || _clientsAwaitingData.Exists(static awaited => awaited.Lane.IsReadable) || _network.World.Time.GetTimestamp() >= until || IsReadable(wakeDescriptor), () => until);
+        thread.Wait(() => _receivedDatagrams.Count > 0 || _closedTripwires.Count > 0 || _clientsAwaitingData.Exists(static awaited => awaited.Connection.IsReadable) || _network.World.Time.GetTimestamp() >= until || IsReadable(wakeDescriptor), () => until);
         return IsReadable(wakeDescriptor);
     }
 
     /// <inheritdoc/>
     public void DispatchReadableClients()
     {
-        List<(MemoryFastPathConnection Lane, IRingClient Client)> readable = [.. _clientsAwaitingData.Where(static awaited => awaited.Lane.IsReadable)];
+        List<(MemoryFastPathConnection Connection, IRingClient Client)> readable = [.. _clientsAwaitingData.Where(static awaited => awaited.Connection.IsReadable)];
         _clientsAwaitingData.RemoveAll(readable.Contains);
         foreach (var (_, client) in readable) client.OnReadable();
     }

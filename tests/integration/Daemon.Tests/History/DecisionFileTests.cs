@@ -19,7 +19,7 @@ public sealed class DecisionFileTests : IDisposable
         var input = new QuorumInput(new QuorumOptions { Self = default, Voters = [new Voter(new NodeId(1), 1), new Voter(new NodeId(2), 1), new Voter(new NodeId(3), 1)] }, QuorumRecord.Empty, [new PresentNode(new NodeId(1), false, false, false), new PresentNode(new NodeId(2), false, false, false)], false);
         log.Count(input, new QuorumState(null, true, 2, 2, 3, "", [], 1, false, false, []));
         Write(log);
-        Assert.Equal((0, "Replayed 1 decisions of node 1"), Replay(30));
+        Assert.Equal((0, "Replayed 1 decision of node 1"), Replay(29));
 
         log.Count(input, new QuorumState(null, true, 1, 2, 3, "", [], 1, false, false, []));
         Write(log);
@@ -41,7 +41,7 @@ public sealed class DecisionFileTests : IDisposable
 
     private void Write(DecisionLog log) => File.WriteAllBytes(_file, DecisionFile.Create(new NodeId(1), log.Steps, log.IsCut, new Instant(10_000_000_000), Now).ToBytes());
 
-    private (int Code, string Said) Replay(int prefixLength)
+    private (int Code, string Output) Replay(int prefixLength)
     {
         using var output = new StringWriter();
         return (ReplayProgram.Run(_file, output), output.ToString()[..prefixLength]);

@@ -43,7 +43,7 @@ internal sealed class Mutator(IReadOnlyList<byte[]> corpus, IReadOnlyList<byte[]
         {
             case 0: FlipBit(ref random); break;
             case 1: SetByte(ref random); break;
-            case 2: FlipWord(ref random); break;
+            case 2: InvertBytes(ref random); break;
             case 3: SetNumber(ref random); break;
             case 4: AddSmall(ref random); break;
             case 5: CopyWithin(ref random); break;
@@ -71,7 +71,7 @@ internal sealed class Mutator(IReadOnlyList<byte[]> corpus, IReadOnlyList<byte[]
         if (_length > 0) _buffer[random.Next(_length)] = (byte)random.NextUInt64();
     }
 
-    private void FlipWord(ref FuzzRandom random)
+    private void InvertBytes(ref FuzzRandom random)
     {
         var width = Math.Min(1 << random.Next(4), _length);
         var at = random.Next(_length - width + 1);

@@ -11,7 +11,7 @@ namespace Membership.Daemon.Resources;
 /// <param name="feed">Provides the resource state from the ring thread.</param>
 /// <param name="operations">Submits operator commands to the cluster.</param>
 /// <param name="keeper">The session with the local keeper, or null if this node has no keeper.</param>
-internal sealed class ResourceAbility(DaemonContext node, ClusterConfiguration startupConfiguration, ResourceFeed feed, ResourceOperations operations, KeeperSession? keeper) : IDaemonModule
+internal sealed class ResourceModule(DaemonContext node, ClusterConfiguration startupConfiguration, ResourceFeed feed, ResourceOperations operations, KeeperSession? keeper) : IDaemonModule
 {
     public void MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(new ResourceApi(operations, node.Current, feed, new ResourceStateMapper(node.Current, node.QuorumFormatter, node.QuorumHistory)));
 

@@ -9,7 +9,7 @@ using Membership.Node;
 namespace Membership.Daemon.Tests.History;
 
 /// <summary>Tests what the event history records when a daemon stops and starts again.</summary>
-public sealed class HistoryAbilityTests : IDisposable
+public sealed class HistoryRecorderTests : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-history-");
 

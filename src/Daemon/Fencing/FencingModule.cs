@@ -9,7 +9,7 @@ namespace Membership.Daemon.Fencing;
 /// <param name="node">The local node.</param>
 /// <param name="feed">Provides the resource and fencing state from the ring thread.</param>
 /// <param name="operations">Submits operator commands to the cluster.</param>
-internal sealed class FencingAbility(DaemonContext node, ResourceFeed feed, ResourceOperations operations) : IDaemonModule
+internal sealed class FencingModule(DaemonContext node, ResourceFeed feed, ResourceOperations operations) : IDaemonModule
 {
     private readonly FencingHistory _history = new(node.StateDirectory, node.Current.GetDisplayName, node.QuorumFormatter.WithNames, node.Counters.RecordDiskError, TimeProvider.System);
 
