@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Membership.Daemon.Tests.Web;
 
-/// <summary>Tests the web page over a real socket: who may read it, and that a stale snapshot never appears live. Rendering is tested in tests/Picture.</summary>
+/// <summary>Tests the web page over a real socket: who may read it, and that a stale snapshot never appears live. Rendering is tested in tests/system/EndToEnd/Browser.</summary>
 public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
 {
     private readonly CancellationTokenSource _shutdown = new();
