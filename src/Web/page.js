@@ -346,7 +346,7 @@ async function readPast() {
   ({ events } = await answer.json());
   $('events').replaceChildren(...events.map((event, place) =>
     h('li', { class: event.failure ? 'bad' : '' }, button(`event ${event.at}`, { class: 'dim', title: new Date(event.at).toLocaleString(), 'aria-label': `show the state at ${clock(event.at)}`, onclick: () => goTo(place) }, clock(event.at)),
-      h('span', {}, event.text, event.silent_ms > 0 && `, downtime ${span(event.silent_ms)}`, event.reason && h('span', { class: 'dim' }, ` · ${event.reason.replace(/\.$/, '')}`)))).reverse());
+      h('span', {}, event.text.split('`').map((part, index) => index % 2 ? h('code', {}, part) : part), event.silent_ms > 0 && `, downtime ${span(event.silent_ms)}`, event.reason && h('span', { class: 'dim' }, ` · ${event.reason.replace(/\.$/, '')}`)))).reverse());
   showTime();
 }
 

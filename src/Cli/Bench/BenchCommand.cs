@@ -80,7 +80,7 @@ internal static class BenchCommand
         if (context.SocketOption is not null)
             throw new CliException(ErrorCatalogue.ConflictingOptions, ("option", option), ("other", CommonOptions.SocketOptionName));
         var sockets = senders.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        OptionValues.RequireInRange("the number of --senders", sockets.Length, 1, SendersMax);
+        OptionValues.RequireInRange("the number of sockets in --senders", sockets.Length, 1, SendersMax);
         return sockets;
     }
 

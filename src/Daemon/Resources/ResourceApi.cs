@@ -67,7 +67,7 @@ internal sealed class ResourceApi(ResourceOperations operations, CurrentConfigur
     {
         // A node that was removed from the configuration is accepted too, as long as the cluster is still waiting for it.
         var node = Current.State.Awaited.Select(static absence => absence.Node).FirstOrDefault(awaited => awaited.Value == request.Node) is { Value: > 0 } missing ? missing : FindNode(request.Node);
-        var known = await operations.SubmitAsync(new Operation.ConfirmDown(node), "the node may be powered on again before quorum returns", context.CancellationToken);
+        var known = await operations.SubmitAsync(new Operation.ConfirmDown(node), "the node might be running again by the time quorum returns", context.CancellationToken);
         if (!known.State.ConfirmedDown.Contains(node))
             throw RichError.Of(StatusCode.FailedPrecondition, "NODE_PRESENT", $"node {NameOf(node)} cannot be confirmed down: it is a cluster member, or was one a moment ago. Use `mbr node standby {NameOf(node)}` to keep resources off it.").ToException();
         return new Proto.ConfirmNodeDownResponse { Table = mapper.ToProto(known) };

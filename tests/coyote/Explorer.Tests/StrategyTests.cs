@@ -45,7 +45,7 @@ public class StrategyTests
     }
 
     /// <summary>
-    /// Two events are pending, one of them runs, and a third arrives. If all share a location, the remaining event gets a new rank, so both are equally likely to run next. At different locations it keeps the higher of two ranks,
+    /// The event with the lowest rank runs first. Two events are pending, one of them runs, and a third arrives. If all share a location, the remaining event gets a new rank, so both are equally likely to run next. At different locations it keeps the higher of two ranks,
     /// so the new event runs first in two of three cases.
     /// </summary>
     [Theory]

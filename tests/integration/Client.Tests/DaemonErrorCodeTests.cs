@@ -39,7 +39,8 @@ public sealed class DaemonErrorCodeTests
     {
         var failure = await GetStatusFailureAsync(RichError.Of(code, errorCode, "no").ToException());
 
-        Assert.Equal((reason, errorCode, isTransient), (failure.Reason, failure.Word, failure.IsTransient));
+        Assert.Equal((reason, errorCode, isTransient), (failure.Reason, failure.ErrorCode, failure.IsTransient));
+        Assert.Equal(errorCode, failure.Word);
     }
 
     [Theory]

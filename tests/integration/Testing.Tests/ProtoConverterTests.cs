@@ -36,7 +36,7 @@ public sealed class ProtoConverterTests
         var view = hasView ? View(isTransitional: false) : null;
         QuorumMember[] members = [new(new NodeId(1), 1, true), new(new NodeId(2), 5, true), new(new NodeId(3), 1, false)];
         var state = new QuorumState(
-            view, true, 6, 4, 7, "6 of 7 votes of nodes 1 and 2, need 4; node 3 is missing", members, 12, IsSynchronizing: hasView, WitnessGranted: false, ["wait-for-all"]);
+            view, true, 6, 4, 7, $"6 of 7 votes of nodes {members[0].Node} and {members[1].Node}, need 4; node {members[2].Node} is missing", members, 12, IsSynchronizing: hasView, WitnessGranted: false, ["wait-for-all"]);
         var views = new ProtoViews(new CurrentConfiguration(Configuration));
         var shown = view is null ? null : ProtoConverter.View(view, 3, new Instant(5));
 

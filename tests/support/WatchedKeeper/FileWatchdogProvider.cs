@@ -19,7 +19,7 @@ internal sealed partial class FileWatchdogProvider : IWatchdogProvider
         var wholeFileLock = new FileLock { Type = 1 };
         if (Fcntl(descriptor, SetLockNonBlocking, &wholeFileLock) == 0) return new FileWatchdog(descriptor);
         _ = Libc.Close(descriptor);
-        throw new ResourceException($"{path} cannot be opened: another program has it");
+        throw new ResourceException($"{path} cannot be opened: the device is in use by another program");
     }
 
     /// <inheritdoc/>
